@@ -41,6 +41,7 @@ export { abandonSnapshot, discardImport } from './snapshot/staging.js';
 export { waitForLock } from './store/lock-wait.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { absolutePath } from './vfs/absolute-path.js';
+export { directoryModeIn } from './vfs/file-system.js';
 export { isRunning, startTime } from './vfs/lock-holder.js';
 export { holderOf } from './vfs/node-lock.js';
 export { NodeVfs } from './vfs/node-vfs.js';

@@ -14,7 +14,7 @@ import { isManifestDraft, MANIFEST_NAME } from './manifest.js';
 
 /** Whether `name` is a lock file, a draft of one, or the socket of a lock. */
 export function isLockName(name: string): boolean {
-  return name === 'lock' || /^lock\.\d+(\.old|\.socket)?$/.test(name);
+  return name === 'lock' || /^lock\.\d+(\.old|\.socket|\.unrecorded)?$/.test(name);
 }
 
 /** Whether `name` belongs to the file system: the root of a new ext4 volume has this directory. */

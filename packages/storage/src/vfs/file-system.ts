@@ -58,31 +58,51 @@ export function freeBytesOf(directory: string): number {
   return bavail * (isExact ? bsize : Math.min(bsize, USUAL_BLOCK_BYTES));
 }
 
-/** Mode of new directories: only the owner has access. */
-export const PRIVATE_DIRECTORY = 0o700;
-
+const PRIVATE_DIRECTORY = 0o700;
 const PRIVATE_FILE = 0o600;
-
 const READ_AND_WRITE = 0o666;
+/** The bits of a directory that is set up for a group: setgid, and all rights of the group. */
+const FOR_GROUP = 0o2070;
+
+/** Returns the mode for a new directory in `parent`: for its group, or only for the owner. */
+export function directoryModeIn(parent: string): number {
+  return PRIVATE_DIRECTORY | ((modeOf(parent) & FOR_GROUP) === FOR_GROUP ? FOR_GROUP : 0);
+}
+
+/** Returns the bits of the mode that let the group and others write `directory`. */
+export function writersOf(directory: string): number {
+  return modeOf(directory) & 0o022;
+}
+
+/** Returns 0 if the mode is unknown. The call that needs the file will report the error. */
+function modeOf(path: string): number {
+  try {
+    return fs.statSync(path).mode;
+  } catch {
+    return 0;
+  }
+}
 
 /**
- * The modes of new files, independent of the umask. Only the owner has access. In an existing
- * store, new files get the mode of the segments, so that a group which reads them can continue.
+ * The modes of new files, independent of the umask. They are for the same users as a new directory.
+ * In an existing store, new files get the mode of the segments, so that a group which reads them
+ * can continue.
  */
 export class FileModes {
   readonly #known = new Map<string, number>();
 
   /** Returns the mode for new files in `directory`. */
   of(directory: string): number {
-    return this.#known.getOrInsertComputed(directory, modeOfSegments);
+    return this.#known.getOrInsertComputed(directory, fileModeIn);
   }
 }
 
-function modeOfSegments(directory: string): number {
+function fileModeIn(directory: string): number {
   try {
     const segment = fs.readdirSync(directory).find((name) => name.endsWith('.segment'));
-    if (segment === undefined) return PRIVATE_FILE;
-    return (fs.statSync(join(directory, segment)).mode & READ_AND_WRITE) | PRIVATE_FILE;
+    const mode =
+      segment === undefined ? directoryModeIn(directory) : modeOf(join(directory, segment));
+    return (mode & READ_AND_WRITE) | PRIVATE_FILE;
   } catch {
     // The creation of the file will report the error.
     return PRIVATE_FILE;

@@ -37,7 +37,7 @@ export async function takeLockFile(
     refuse,
   }: {
     readonly isGone: (holder: Holder) => Promise<boolean>;
-    readonly refuse: (holder: Holder) => Error;
+    readonly refuse: (holder: Holder) => Promise<Error>;
   },
 ): Promise<readonly Holder[]> {
   const draft = `${path}.${numberOf(text)}.old`;
@@ -55,7 +55,7 @@ export async function takeLockFile(
         const found = readIfThere(claim);
         if (found === undefined) continue;
         const holder = parseHolder(found);
-        if (holder !== undefined && !(await isGone(holder))) throw refuse(holder);
+        if (holder !== undefined && !(await isGone(holder))) throw await refuse(holder);
         stale.push({ path: claim, text: found, holder });
         claim = `${path}.${numberOf(`${claim} ${found}`)}`;
       }

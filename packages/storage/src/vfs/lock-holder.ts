@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
-import { hostname } from 'node:os';
-import { DleError, systemRandom } from '@dle/common';
-import { randomId } from '@dle/common/internal';
+import { hostname, uptime } from 'node:os';
+import { crc32, DleError, systemRandom, toBytes } from '@dle/common';
+import { randomId, timeOfDay } from '@dle/common/internal';
 import { systemCode } from '../shared/errors.js';
 
 /** The process that has locked a directory, as written in its `lock` file. */
@@ -19,6 +19,12 @@ export interface Holder {
   readonly pidNamespace?: string;
   /** Inode of the directory. In a copy of the directory, `guards` and `socket` mean nothing. */
   readonly inode?: string;
+  /** Whether the process has the directory on a local file system, and not on a shared one. */
+  readonly isLocal?: boolean;
+  /** Checksum of the id of the installed system. It tells machines of the same name apart. */
+  readonly machine?: number;
+  /** When the lock was taken, in milliseconds since 1970. */
+  readonly since?: number;
   /** Names of the kernel locks that the process holds. Only one process can hold each of them. */
   readonly guards?: readonly string[];
   /** Name of the socket in the directory, or on Windows of the pipe, on which the process listens. */
@@ -27,10 +33,9 @@ export interface Holder {
   readonly id?: string;
 }
 
-/** Describes this process as the holder of the directory `inode`. */
+/** Describes this process as the holder of a directory. */
 export function thisProcess(
-  inode: string,
-  kept: { readonly guards: readonly string[]; readonly socket?: string | undefined },
+  held: Required<Pick<Holder, 'inode' | 'isLocal' | 'guards'>>,
 ): Required<Holder> {
   const { pid } = process;
   const pidNamespace = namespaceOf('pid');
@@ -41,9 +46,10 @@ export function thisProcess(
     host: pidNamespace === '' ? hostname() : `${hostname()} (${pidNamespace})`,
     hostname: hostname(),
     pidNamespace,
-    inode,
-    guards: kept.guards,
-    socket: kept.socket,
+    machine: crc32(toBytes(readText('/etc/machine-id'))),
+    since: timeOfDay(),
+    ...held,
+    socket: undefined,
     id: randomId(systemRandom),
   };
 }
@@ -76,6 +82,15 @@ export function isSameProcess(one: Holder, other: Holder): boolean {
     one.startTime === other.startTime &&
     one.bootId === other.bootId
   );
+}
+
+/**
+ * For a holder with this host name and another boot id: whether it was on this machine. A lock that
+ * was taken while this kernel was running is that of another machine.
+ */
+export function isFromEarlierBoot(holder: Holder, self: Required<Holder>): boolean {
+  const { machine = self.machine, since = 0 } = holder;
+  return machine === self.machine && since < self.since - uptime() * 1_000;
 }
 
 /** Whether the holder is running. Its pid must be valid in this namespace. */
@@ -119,7 +134,7 @@ export function lockedBy(
     path === undefined
       ? "one process at a time can open it, unless all use open() of the package 'dle': stop " +
         'that one, or choose another directory'
-      : `stop that process; if it is certainly gone, remove ${path}`;
+      : `stop that process; if it is certainly gone, or this is a copy of its directory, remove ${path}`;
   return locked(`${directory} is in use by ${nameOf(holder)}; ${advice}`);
 }
 

@@ -1,13 +1,14 @@
 import * as fs from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { type DleError, isDleError } from '@dle/common';
 import { realSleep } from '@dle/common/internal';
 import { type DirectorySocket, isListening, listenIn } from './directory-socket.js';
-import { isOfOneMachine } from './file-system.js';
+import { isOfOneMachine, writersOf } from './file-system.js';
 import { guardDirectory, type KernelGuard, statOf, Taken } from './kernel-guard.js';
 import { holderIn, type LockFile, removeLockFile, takeLockFile } from './lock-file.js';
 import {
   type Holder,
+  isFromEarlierBoot,
   isRunning,
   isSameProcess,
   lockedBy,
@@ -18,6 +19,12 @@ import { fromSystemError } from './system-error.js';
 
 export const LOCK_FILE = 'lock';
 
+/** The folder in which the processes that share the directory of a node meet. */
+const SHARING_FOLDER = 'open';
+
+/** The socket of a holder that could not write its lock file. */
+const UNRECORDED_SOCKET = /^lock\.\d+\.unrecorded$/;
+
 /** The initial pid namespace. Its number is the same on every Linux. */
 const FIRST_PID_NAMESPACE = 'pid:[4026531836]';
 
@@ -27,6 +34,13 @@ const FIRST_PID_NAMESPACE = 'pid:[4026531836]';
  */
 const ATTEMPTS_TO_NAME = 10;
 const RETRY_MS = 10;
+
+/** What this thread does at its exit. The locks share a listener: Node warns of more than ten. */
+const atExit = new Set<() => void>();
+
+function removeAll(): void {
+  for (const remove of atExit) remove();
+}
 
 export interface DirectoryLock {
   release(): Promise<void>;
@@ -41,22 +55,48 @@ export interface DirectoryLock {
 export async function lockDirectory(directory: string, mode: number): Promise<DirectoryLock> {
   const path = join(directory, LOCK_FILE);
   const guards = await guard(directory, path, false);
-  let socket: DirectorySocket | undefined;
+  const sockets: DirectorySocket[] = [];
+  const closeSockets = (): void => {
+    for (const socket of sockets.splice(0)) socket.close();
+  };
   const free = (): void => {
-    socket?.close();
+    closeSockets();
     for (const each of guards.toReversed()) each.free();
   };
   try {
     let self = selfIn(directory, guards);
-    if (needsSocket(self)) {
-      const number = Number.parseInt(self.id.slice(0, 12), 16);
-      socket = await listenIn(directory, `${LOCK_FILE}.${number}.socket`, mode);
-      self = { ...self, socket: socket?.name };
-    }
+    // Whoever may write the directory may take it over, and has to see who holds it.
+    const writers = writersOf(directory);
+    const listen = async (suffix: string): Promise<string | undefined> => {
+      const name = `${LOCK_FILE}.${Number.parseInt(self.id.slice(0, 12), 16)}.${suffix}`;
+      const socket = await listenIn(directory, name, mode | writers | (writers << 1));
+      if (socket !== undefined) sockets.push(socket);
+      return socket?.name;
+    };
+    if (needsSocket(directory, self)) self = { ...self, socket: await listen('socket') };
     const text = `${JSON.stringify(self)}\n`;
-    await write(directory, { path, text, mode }, self);
+    const isRecorded = await write(directory, { path, text, mode: mode | (writers << 1) }, self);
+    const own = isRecorded ? undefined : await listen('unrecorded');
+    // Each process first shows itself and then looks for others, so one of two sees the other.
+    try {
+      if (!isRecorded) await refuseRunning(directory, self);
+      await refuseUnrecorded(directory, own);
+    } catch (thrown) {
+      if (isRecorded) removeLockFile(path, text);
+      throw thrown;
+    }
+    const remove = (): void => {
+      try {
+        removeLockFile(path, text);
+      } catch {
+        // The next process finds a stale lock file, as after a crash.
+      }
+      closeSockets();
+    };
+    if (atExit.add(remove).size === 1) process.on('exit', removeAll);
     return {
       release: async () => {
+        if (atExit.delete(remove) && atExit.size === 0) process.off('exit', removeAll);
         try {
           removeLockFile(path, text);
         } catch (thrown) {
@@ -80,11 +120,7 @@ export async function lockForReading(directory: string): Promise<DirectoryLock> 
     for (const each of guards) each.free();
   };
   try {
-    const holder = holderIn(path);
-    const self = selfIn(directory, guards);
-    if (holder !== undefined && !(await isGone(directory, holder, self))) {
-      throw refusal(directory, holder, self, path);
-    }
+    await refuseRunning(directory, selfIn(directory, guards));
     return { release: async () => free() };
   } catch (thrown) {
     free();
@@ -118,56 +154,119 @@ async function guard(directory: string, path: string, shared: boolean): Promise<
   }
 }
 
-async function write(directory: string, file: LockFile, self: Required<Holder>): Promise<void> {
-  const { path } = file;
+/** Returns false if the lock file cannot be written. Throws `DLE_LOCKED`. */
+async function write(directory: string, file: LockFile, self: Required<Holder>): Promise<boolean> {
   try {
     const stale = await takeLockFile(file, {
-      isGone: (holder) => isGone(directory, holder, self),
-      refuse: (holder) => refusal(directory, holder, self, path),
+      isGone: async (holder) => (await fateOf(directory, holder, self)) === 'gone',
+      refuse: (holder) => refusalByFile(directory, holder, self),
     });
-    for (const { socket } of stale) {
-      if (socket !== undefined) fs.rmSync(join(directory, socket), { force: true });
-    }
+    for (const { socket } of stale) if (socket !== undefined) removeSocket(directory, socket);
+    return true;
   } catch (thrown) {
-    // With a kernel lock, the lock file is only informative. A full disk must not prevent reading.
+    // A full disk must not prevent reads and deletes, so the kernel's locks have to do.
     if (self.guards.length === 0 || isDleError(thrown, 'DLE_LOCKED')) throw thrown;
+    return false;
+  }
+}
+
+/** Throws `DLE_LOCKED` unless the process in the lock file has certainly ended. */
+async function refuseRunning(directory: string, self: Required<Holder>): Promise<void> {
+  const holder = holderIn(join(directory, LOCK_FILE));
+  if (holder === undefined || (await fateOf(directory, holder, self)) === 'gone') return;
+  throw await refusalByFile(directory, holder, self);
+}
+
+/**
+ * Throws `DLE_LOCKED` if another process holds the directory without a lock file. Its socket takes
+ * no space on the disk. The sockets of such processes that have ended are removed.
+ */
+async function refuseUnrecorded(directory: string, own: string | undefined): Promise<void> {
+  for (const name of fs.readdirSync(directory)) {
+    if (name === own || !UNRECORDED_SOCKET.test(name)) continue;
+    if (await isListening(directory, name)) throw lockedBy(directory, undefined, undefined);
+    removeSocket(directory, name);
+    removeSocket(directory, name.replace('unrecorded', 'socket'));
+  }
+}
+
+function removeSocket(directory: string, name: string): void {
+  try {
+    fs.unlinkSync(join(directory, name));
+  } catch {
+    // A socket without a listener does no harm.
   }
 }
 
 /**
  * Whether the process in a lock file has ended. `self` is this process, which holds the kernel
- * locks. Returns false if that cannot be determined.
+ * locks.
  */
-async function isGone(directory: string, holder: Holder, self: Required<Holder>): Promise<boolean> {
+async function fateOf(
+  directory: string,
+  holder: Holder,
+  self: Required<Holder>,
+): Promise<'gone' | 'running' | 'unknown'> {
+  const { guards = [], socket, pidNamespace, isLocal = self.isLocal } = holder;
   const isOnThisHost = (holder.hostname ?? holder.host) === self.hostname;
-  if (holder.bootId !== self.bootId) return isOnThisHost || isOfOneMachine(directory);
+  // A local file system can be exported to other kernels. Those see another type of file system.
+  const areLocal = isLocal && self.isLocal;
+  const seesTheSame = isLocal === self.isLocal;
+  if (holder.bootId === '' || self.bootId === '') {
+    // Without a boot id, only the file system or the name shows that this is the same machine.
+    const sharesLock = process.platform === 'darwin' && guards.length > 0 && self.guards.length > 0;
+    if (!areLocal && !isOnThisHost && !sharesLock) return 'unknown';
+  } else if (holder.bootId !== self.bootId) {
+    if (areLocal) return 'gone';
+    const isRebooted = seesTheSame && isOnThisHost && isFromEarlierBoot(holder, self);
+    return isRebooted ? 'gone' : 'unknown';
+  }
   // A lock file that names this process was left by a worker thread that was terminated.
-  if (self.guards.length > 0 && isSameProcess(holder, self)) return true;
-  const { guards = [], socket, pidNamespace } = holder;
+  if (self.guards.length > 0 && isSameProcess(holder, self)) return 'gone';
   const isOfThis = holder.inode === self.inode;
-  if (isOfThis && guards.some((each) => self.guards.includes(each))) return true;
-  if (isOfThis && socket !== undefined) return !(await isListening(directory, socket));
-  if (pidNamespace === self.pidNamespace) return !isRunning(holder);
+  // The file was copied from another directory, and says nothing about this one.
+  if (areLocal && !isOfThis && holder.inode !== undefined) return 'gone';
+  // The locks and sockets of the kernel do not reach through another file system.
+  const sharesInode = isOfThis && seesTheSame;
+  if (sharesInode && guards.some((each) => self.guards.includes(each))) return 'gone';
+  if (sharesInode && socket !== undefined) {
+    return (await isListening(directory, socket)) ? 'running' : 'gone';
+  }
+  if (pidNamespace === self.pidNamespace) return isRunning(holder) ? 'unknown' : 'gone';
   // A lock file without a pid namespace has only the host name to tell where its pid is valid.
-  return pidNamespace === undefined && !(isOnThisHost && isRunning(holder));
+  return pidNamespace === undefined && !(isOnThisHost && isRunning(holder)) ? 'gone' : 'unknown';
 }
 
 function selfIn(directory: string, guards: readonly KernelGuard[]): Required<Holder> {
-  const names = guards.map(({ name }) => name);
-  return thisProcess(`${statOf(directory).ino}`, { guards: names, socket: undefined });
+  return thisProcess({
+    inode: `${statOf(directory).ino}`,
+    isLocal: isOfOneMachine(directory),
+    guards: guards.map(({ name }) => name),
+  });
 }
 
 /**
- * Whether others could not see that this process has ended. That is so in a container without the
- * lock on the directory: pids and abstract sockets are not visible in other containers. On Windows,
- * the pid soon belongs to another process.
+ * Whether others may need a socket to see that this process has ended. Pids and abstract sockets
+ * are not visible in other containers, and a process without the addon cannot test the lock on the
+ * directory. On Windows, the pid soon belongs to another process. A store outside of containers
+ * does without, because some programs that copy a directory fail at a socket.
  */
-function needsSocket({ guards, pidNamespace }: Required<Holder>): boolean {
-  const isContained = pidNamespace !== '' && pidNamespace !== FIRST_PID_NAMESPACE;
-  return process.platform === 'win32' || (isContained && !guards.includes('directory'));
+function needsSocket(directory: string, { pidNamespace }: Required<Holder>): boolean {
+  if (process.platform === 'win32') return true;
+  if (pidNamespace !== FIRST_PID_NAMESPACE) return pidNamespace !== '';
+  return basename(directory) === SHARING_FOLDER || fs.existsSync(join(directory, SHARING_FOLDER));
 }
 
-/** `path` is the lock file if there is no other evidence that the directory is in use. */
+/** Names the lock file if there is no other evidence that the directory is in use. */
+async function refusalByFile(
+  directory: string,
+  holder: Holder,
+  self: Required<Holder>,
+): Promise<DleError> {
+  const isCertain = (await fateOf(directory, holder, self)) !== 'unknown';
+  return refusal(directory, holder, self, isCertain ? undefined : join(directory, LOCK_FILE));
+}
+
 function refusal(
   directory: string,
   holder: Holder | undefined,
@@ -175,6 +274,5 @@ function refusal(
   path?: string,
 ): DleError {
   const isSelf = holder !== undefined && isSameProcess(holder, self);
-  if (isSelf) return lockedByThisProcess(directory);
-  return lockedBy(directory, holder, holder?.socket === undefined ? path : undefined);
+  return isSelf ? lockedByThisProcess(directory) : lockedBy(directory, holder, path);
 }

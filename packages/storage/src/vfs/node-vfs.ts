@@ -5,9 +5,9 @@ import { systemCode } from '../shared/errors.js';
 import {
   copiesOnWrite,
   createFile,
+  directoryModeIn,
   FileModes,
   freeBytesOf,
-  PRIVATE_DIRECTORY,
 } from './file-system.js';
 import {
   checkInPlace,
@@ -220,8 +220,9 @@ function openPatiently(directory: string): Promise<fs.promises.FileHandle> {
  * Creates `directory` and its missing parents. Returns the created directories, the deepest first.
  */
 async function makeMissing(directory: string): Promise<string[]> {
+  const mode = directoryModeIn(dirname(directory));
   try {
-    await mkdir(directory, { mode: PRIVATE_DIRECTORY });
+    await mkdir(directory, { mode });
   } catch (thrown) {
     const above = dirname(directory);
     if (systemCode(thrown) === 'ENOENT' && above !== directory) {
@@ -236,7 +237,7 @@ async function makeMissing(directory: string): Promise<string[]> {
     throw thrown;
   }
   // The umask may have removed bits of the mode. Some file systems do not support modes.
-  await chmod(directory, PRIVATE_DIRECTORY).catch(() => undefined);
+  await chmod(directory, mode).catch(() => undefined);
   giveDirectoryToOwnerOf(dirname(directory), directory);
   return [directory];
 }

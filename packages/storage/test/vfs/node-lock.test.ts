@@ -3,15 +3,15 @@
 import { execFileSync } from 'node:child_process';
 import { pbkdf2 } from 'node:crypto';
 import fs, { closeSync, existsSync, openSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
-import { hostname, tmpdir } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { temporaryFolder } from '@dle/common/test-support';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nativeStatus } from '../../src/index.js';
-import { holderOf, NodeVfs } from '../../src/internal.js';
+import { holderOf, NodeVfs, startTime } from '../../src/internal.js';
 import { nativeBinding } from '../../src/native/native.js';
 import { nativePath } from '../../src/native/native-path.js';
 import { Child, hasContainers } from '../support/child.js';
@@ -68,6 +68,70 @@ it.skipIf(process.platform === 'win32')('refuses to wait for a named pipe', () =
   const path = join(directory, 'manifest');
   execFileSync('mkfifo', [path]);
   expect(() => vfs.openSync(path, { readOnly: true })).toThrow(`${path}: it is a named pipe`);
+});
+
+/** Replaces a function of `node:fs` until the test ends. */
+function pretend<Name extends 'statfsSync' | 'writeFileSync'>(
+  name: Name,
+  fake: () => unknown,
+): void {
+  vi.spyOn(fs, name as 'statfsSync').mockImplementation(fake as never);
+  syncBuiltinESMExports();
+  onTestFinished(stopPretending);
+}
+
+function stopPretending(): void {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+}
+
+const onNfs = () => pretend('statfsSync', () => ({ type: 0x6969 }));
+const onFullDisk = () =>
+  pretend('writeFileSync', () => {
+    throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+  });
+
+async function expectRefusedWithFile(): Promise<void> {
+  const before = await readFile(lockFile(), 'utf8');
+  for (const shared of [false, true]) {
+    await expect(vfs.lock(directory, { shared })).rejects.toMatchObject({
+      code: 'DLE_LOCKED',
+      message: expect.stringContaining(`remove ${lockFile()}`),
+    });
+  }
+  expect(await readFile(lockFile(), 'utf8')).toBe(before);
+}
+
+describe.runIf(process.platform === 'linux')('a folder that several kernels share', () => {
+  const other = { bootId: 'another', since: 1 };
+  const elsewhere = { ...other, host: 'elsewhere', hostname: 'elsewhere' };
+
+  it.each<[string, object, boolean]>([
+    ['the host from its virtual machine', { ...elsewhere, isLocal: false }, true],
+    ['the host from a virtual machine of its name', { ...other, isLocal: false }, true],
+    ['a virtual machine from a host of its name', { ...other, isLocal: true }, false],
+    ['one machine from another', { ...elsewhere, isLocal: false }, false],
+    ['a machine from another of its name', { ...other, isLocal: false, machine: 1 }, false],
+    ['a machine from its clone', { ...other, isLocal: false, since: Date.now() }, false],
+    ['a machine from one without boot ids', { ...elsewhere, isLocal: false, bootId: '' }, false],
+    ['a container through another mount', { pidNamespace: 'pid:[1]', isLocal: false }, true],
+  ])('is not taken by %s', async (_, holder, isLocal) => {
+    await writeHolder(holder);
+    if (!isLocal) onNfs();
+    await expectRefusedWithFile();
+  });
+
+  it('is not taken from another machine because the disk is full', async () => {
+    await writeHolder({ ...elsewhere, isLocal: false });
+    onFullDisk();
+    await expectRefusedWithFile();
+  });
+
+  it('is taken over from an earlier boot of the same machine', async () => {
+    await writeHolder({ ...other, isLocal: false });
+    onNfs();
+    await expectLockable();
+  });
 });
 
 /** Without and with the addon. The tests themselves run in both modes. */
@@ -170,23 +234,6 @@ describe('the lock of a directory', () => {
     await expectLockable();
   });
 
-  it('is not taken over from a process of another machine, because that may be running', async () => {
-    await writeHolder({ host: 'elsewhere', hostname: 'elsewhere', bootId: 'another' });
-    const real = fs.statfsSync(directory);
-    vi.spyOn(fs, 'statfsSync').mockReturnValue(Object.assign(real, { type: 0x6969 }));
-    syncBuiltinESMExports();
-    try {
-      await expect(vfs.lock(directory)).rejects.toMatchObject({
-        code: 'DLE_LOCKED',
-        message: expect.stringMatching(/on elsewhere; .*remove .*lock$/),
-      });
-      expect(JSON.parse(await readFile(lockFile(), 'utf8')).host).toBe('elsewhere');
-    } finally {
-      vi.restoreAllMocks();
-      syncBuiltinESMExports();
-    }
-  });
-
   it.each(modes)(
     'excludes other containers, and is free for them when its own is killed, in mode %s',
     async (mode) => {
@@ -235,17 +282,48 @@ describe('the lock of a directory', () => {
     expect(await readdir(directory)).toEqual([]);
   });
 
-  it('works with the lock file alone if sockets are not available', async () => {
-    const child = await Child.start('holder.mjs', directory);
-    // Another directory with the same lock file. Its socket name is free.
-    const copy = await mkdtemp(join(tmpdir(), 'dle-lock-'));
-    await writeFile(join(copy, 'lock'), await readFile(lockFile()));
-    await expect(vfs.lock(copy)).rejects.toMatchObject({
-      code: 'DLE_LOCKED',
-      message: expect.stringContaining(`process ${child.pid}`),
+  it('of a copy is not held by the process of the original', async () => {
+    await writeHolder({ pid: process.ppid, startTime: startTime(process.ppid), inode: '1' });
+    await expectLockable();
+    // On a shared file system, the same directory may have another inode for each client.
+    await writeHolder({
+      ...{ pid: process.ppid, startTime: startTime(process.ppid) },
+      ...{ inode: '1', isLocal: false },
     });
-    await child.kill();
-    await (await vfs.lock(copy)).release();
-    await rm(copy, { recursive: true });
+    onNfs();
+    await expect(vfs.lock(directory)).rejects.toThrow('or this is a copy');
+  });
+
+  it('is free for a container without the addon when a holder with it is killed', async () => {
+    if (!hasContainers() || modes.length < 2) return;
+    const takeOver = async (holder: Child): Promise<void> => {
+      await holder.kill();
+      await (await Child.startInContainer({ DLE_NATIVE: '0' }, 'holder.mjs', directory)).kill();
+    };
+    const addon = { DLE_NATIVE: 'require' };
+    await takeOver(await Child.startInContainer(addon, 'holder.mjs', directory));
+    await mkdir(join(directory, 'open'));
+    await takeOver(await Child.startIn(addon, 'holder.mjs', directory));
+  });
+
+  it('excludes other containers although a full disk has refused the lock file', async () => {
+    if (!hasContainers()) return;
+    onFullDisk();
+    const lock = await vfs.lock(directory);
+    stopPretending();
+    const other = Child.startInContainer({ DLE_NATIVE: '0' }, 'holder.mjs', directory);
+    await expect(other).rejects.toThrow('in use by another process');
+    await lock.release();
+    expect(await readdir(directory)).toEqual([]);
+  });
+
+  it('leaves neither its file nor its socket after process.exit()', async () => {
+    await mkdir(join(directory, 'open'));
+    const program = `
+      import { NodeVfs } from '${new URL('../../dist/vfs/node-vfs.js', import.meta.url)}';
+      await new NodeVfs().lock(process.argv[1]);
+      process.exit();`;
+    execFileSync(process.execPath, ['--input-type=module', '-e', program, directory]);
+    expect(await readdir(directory)).toEqual(['open']);
   });
 });

@@ -1,7 +1,9 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { join } from 'node:path';
+import { temporaryFolder } from '@dle/common/test-support';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { NodeVfs } from '../../src/internal.js';
 import { nativeBinding } from '../../src/native/native.js';
 import { freeBytesOf } from '../../src/vfs/file-system.js';
@@ -11,6 +13,21 @@ const vfs = new NodeVfs();
 afterEach(() => vi.restoreAllMocks());
 
 const failure = (code: string) => Object.assign(new Error(code), { code });
+
+it.runIf(process.platform === 'linux').each([
+  ['2770', '2770', '660'],
+  ['2775', '2770', '660'],
+  ['2755', '700', '600'],
+  ['777', '700', '600'],
+])('below a directory of mode %s, directories get %s and files %s', async (parent, ...modes) => {
+  const folder = temporaryFolder(onTestFinished);
+  fs.chmodSync(folder, parent);
+  const directory = join(folder, 'data', 'node-1');
+  await vfs.makeDirectory(directory);
+  await vfs.createSync(join(directory, 'file')).close();
+  const modeOf = (path: string) => (fs.statSync(path).mode & 0o7777).toString(8);
+  expect([directory, join(directory, 'file')].map(modeOf)).toEqual(modes);
+});
 
 describe('the flush of a directory', () => {
   it.each(['EINVAL', 'ENOTSUP', 'EPERM', 'EISDIR', 'EBADF'])(

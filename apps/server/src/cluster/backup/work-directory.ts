@@ -1,7 +1,12 @@
-import { mkdir, rm } from 'node:fs/promises';
+import { chmod, mkdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
-import { giveDirectoryToOwnerOf, NodeVfs, type VfsLock } from '@dle/storage/internal';
+import {
+  directoryModeIn,
+  giveDirectoryToOwnerOf,
+  NodeVfs,
+  type VfsLock,
+} from '@dle/storage/internal';
 
 const vfs = new NodeVfs();
 
@@ -22,7 +27,10 @@ export class WorkDirectory {
    */
   static async open(directory: string, owned: string = dirname(directory)): Promise<WorkDirectory> {
     try {
-      await mkdir(directory, { mode: 0o700 });
+      const mode = directoryModeIn(dirname(directory));
+      await mkdir(directory, { mode });
+      // The umask may have removed bits of the mode. Some file systems do not support modes.
+      await chmod(directory, mode).catch(() => undefined);
       giveDirectoryToOwnerOf(owned, directory);
     } catch (thrown) {
       const { code, message } = thrown as NodeJS.ErrnoException;
