@@ -40,7 +40,7 @@ export {
 export { isLatin1Of, latin1, latin1Between } from './latin1.js';
 export { linkedPath, STANDARD_OUTPUT } from './linked-path.js';
 export { Listeners } from './listeners.js';
-export { BASE_BYTES, MemoryScale, memoryBytes, memoryScale } from './memory.js';
+export { BASE_BYTES, MemoryScale, memoryBytes, memoryScale, residentBytes } from './memory.js';
 export { startMicrotask } from './microtask.js';
 export { msgpackCodec } from './msgpack.js';
 export { garbageCollector, knowsNodeInternals, setV8Flags } from './node-internals.js';

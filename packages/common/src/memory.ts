@@ -109,3 +109,12 @@ function shareOf(bytes: number, base: number, full: number): number {
 function scaled(full: number, share: number): number {
   return Math.floor((full * Math.floor(share * STEPS)) / STEPS);
 }
+
+/** Returns the resident memory of this process. A Linux without /proc tells only its peak. */
+export function residentBytes(): number {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return process.resourceUsage().maxRSS * 1_024;
+  }
+}

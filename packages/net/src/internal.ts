@@ -20,5 +20,6 @@ export { mismatchOf, TlsSockets } from './tls/tls.js';
 export { encodeControl } from './wire/control.js';
 export { FRAME_HEADER_BYTES, FrameKind, viewed, writeFrameHeader } from './wire/frame.js';
 export { FrameParser } from './wire/frame-parser.js';
+export { allowForcedCollections } from './wire/garbage-limit.js';
 export { DEFAULT_MAX_SHARED_BYTES } from './wire/limits.js';
 export { EMPTY_CONTROL } from './wire/types.js';

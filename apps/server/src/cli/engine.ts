@@ -1,4 +1,5 @@
 import { setV8Flags } from '@dle/common/internal';
+import { allowForcedCollections } from '@dle/net/internal';
 import { tuneAllocator } from './allocator.js';
 import { isFlagGiven } from './start-flags.js';
 
@@ -24,4 +25,5 @@ const OWN_SIZE_FOR_THREADS = '--max-semi-space-size=0';
 export function tuneEngine(): void {
   tuneAllocator();
   setV8Flags([...FLAGS.filter((flag) => !isFlagGiven(flag)), OWN_SIZE_FOR_THREADS].join(' '));
+  allowForcedCollections();
 }

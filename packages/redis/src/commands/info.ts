@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { machine, release, totalmem, type } from 'node:os';
-import { VERSION as DLE_VERSION, latin1, timeOfDay } from '@dle/common/internal';
+import { VERSION as DLE_VERSION, latin1, residentBytes, timeOfDay } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Receiver, Replied } from '../protocol/receiver.js';
 import { VERSION } from '../protocol/redis-version.js';
@@ -137,7 +137,7 @@ export function giveInfo(to: Receiver, sections: readonly Section[], more: Secti
 
 /** Returns the current and the peak resident memory, in bytes. */
 export function memoryOfProcess(): { readonly used: number; readonly peak: number } {
-  const used = process.memoryUsage.rss();
+  const used = residentBytes();
   return { used, peak: Math.max(used, process.resourceUsage().maxRSS * 1_024) };
 }
 

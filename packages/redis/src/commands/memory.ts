@@ -1,3 +1,4 @@
+import { residentBytes } from '@dle/common/internal';
 import type { Command } from '../backend.js';
 import type { Keyspace } from '../keyspace.js';
 import { printDouble } from '../protocol/doubles.js';
@@ -15,7 +16,7 @@ const RECORD_BYTES = 36;
 /** The work of asking the operating system for the memory, as a number of copied bytes. */
 export const SYSTEM_CALL_WORK: number = 64 * 1024;
 
-const STARTUP_BYTES = process.memoryUsage.rss();
+const STARTUP_BYTES = residentBytes();
 /** The fields of `MEMORY STATS` that are always 0, because dle keeps its data on disk. */
 const UNUSED =
   'replication.backlog clients.slaves cluster.links aof.buffer functions.caches dataset.bytes ' +

@@ -3,6 +3,7 @@ import { UsageError } from '@dle/cli-kit';
 import { print } from '@dle/cli-kit/internal';
 import { DleError } from '@dle/common';
 import type { Complete } from '@dle/common/internal';
+import { refuseOtherDatabase } from '../files/other-database.js';
 import { isStoreName } from '../files/store-names.js';
 import { isUnfinishedName } from '../files/unfinished.js';
 import type { TaskOptions, TaskProgress } from '../shared/types.js';
@@ -43,9 +44,10 @@ export class Context {
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if the directory holds no store and no part of one */
-  mustExist(): void {
+  async mustExist(): Promise<void> {
     const names = existsSync(this.directory) ? readdirSync(this.directory) : [];
     if (names.some((name) => isStoreName(name) || isUnfinishedName(name))) return;
+    await refuseOtherDatabase(this.directory, 'store');
     const none = `there is no store in ${this.directory}; put and load create one`;
     const message = describeLostLink(this.directory) ?? none;
     throw new DleError('DLE_INVALID_ARGUMENT', message);
@@ -55,14 +57,14 @@ export class Context {
    * Opens an existing store without changing it, also while another process writes to it. Write
    * permission is not needed.
    */
-  reading<T>(work: (store: LogStore) => Promise<T>): Promise<T> {
-    this.mustExist();
+  async reading<T>(work: (store: LogStore) => Promise<T>): Promise<T> {
+    await this.mustExist();
     return this.#using({ readOnly: true }, work);
   }
 
   /** Opens an existing store. */
-  writing(work: (store: LogStore) => Promise<void>): Promise<void> {
-    this.mustExist();
+  async writing(work: (store: LogStore) => Promise<void>): Promise<void> {
+    await this.mustExist();
     // Turn off the rate limit of compaction. It protects other reads and writes, and this process
     // has none.
     return this.#using({ compaction: { bytesPerSecond: 0 } }, work);

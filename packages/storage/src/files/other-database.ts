@@ -16,8 +16,8 @@ const KINDS: Readonly<Record<Kind, string>> = {
     'an embedded store: open it with LogStore.open, or choose another directory. To move its ' +
     'data into a cluster, pass the output of "dle-store DIR dump" to "dle load"',
   node:
-    'the data of a node: start that node and connect to it, use open() of the package dle, or ' +
-    'choose another directory',
+    'the data of a node: start that node and connect to it, use open() of the package dle or a ' +
+    'command such as "dle range --endpoints DIR", or choose another directory',
   member: 'the data of a RaftMember: open it with RaftMember.start, or choose another directory',
 };
 
@@ -40,7 +40,7 @@ export async function refuseOtherDatabase(directory: string, own: Kind): Promise
   const isNodeFolder = NODE_FOLDER.test(basename(directory)) && (await holdsReplica(directory));
   const what = isNodeFolder
     ? `is the folder of a node: start that node on ${dirname(directory)}, or choose another directory`
-    : `holds ${KINDS[other]}`;
+    : `holds ${KINDS[other].replace('--endpoints DIR', () => `--endpoints ${directory}`)}`;
   throw new DleError('DLE_INVALID_ARGUMENT', `${directory} ${what}`);
 }
 

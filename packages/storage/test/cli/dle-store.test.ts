@@ -1,6 +1,6 @@
 // @module-tag long
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { temporaryFolder } from '@dle/common/test-support';
@@ -19,6 +19,12 @@ beforeEach(() => {
 const run = (...words: string[]) => runHere([directory, ...words]);
 
 describe('dle-store', () => {
+  it('does not call the directory of a node empty', async () => {
+    mkdirSync(join(directory, 'node-1'), { recursive: true });
+    writeFileSync(join(directory, 'node-1', 'flushed'), '');
+    expect((await run('scan')).error).toContain(`dle range --endpoints ${directory}`);
+  });
+
   it('puts, gets, scans and deletes', async () => {
     expect(await run('put', 'greeting', 'hello')).toEqual({ code: 0, out: 'stored\n', error: '' });
     expect(await run('get', 'greeting')).toEqual({ code: 0, out: 'hello', error: '' });

@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { residentBytes } from '@dle/common/internal';
 import type { NodeUsage } from '@dle/protocol';
 import type { LatencyHistory } from './latency-history.js';
 
@@ -81,7 +82,7 @@ export class Usage {
       };
     });
     return {
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       diskFreeBytes: this.diskFreeBytes(),
       connections: connections(),
       ...this.waits(),

@@ -9,7 +9,7 @@ export function repairCommand(context: Context): CommandModule<CommonArguments, 
     command: 'repair',
     describe: 'Repair a damaged store, and report what is lost',
     async handler(args) {
-      context.mustExist();
+      await context.mustExist();
       const found = await context.showing('repair', args, (task) =>
         LogStore.repair(context.directory, task),
       );
