@@ -201,7 +201,7 @@ export class RaftLog implements LogPort<LogProposal> {
   }
 
   /**
-   * Reserves space for a first vote. After a crash nothing is reserved. If all disks are full,
+   * Reserves space for a first vote. After a torn write nothing is reserved. If all disks are full,
    * there would otherwise be no leader, and so no way to delete data.
    */
   #reserveForVote(): void {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { isDleError, SeededRandom, toBytes } from '@dle/common';
+import { equalBytes, isDleError, SeededRandom, toBytes } from '@dle/common';
 import { ManualClock } from '@dle/common/testing';
 import { LogStore, type LogStoreOptions } from '@dle/storage';
 import { EntryBatchBuilder } from '@dle/storage/internal';
@@ -109,6 +109,35 @@ async function runOutOfSpace(run: StoreRun): Promise<void> {
   check(unreadable(again, count).length === 0, 'a job without space has lost keys');
 }
 
+/** A node is killed again and again. Then a write is torn, and another file fills the disk. */
+async function exitSuddenly(run: StoreRun): Promise<void> {
+  const { vfs } = run;
+  const restart = async (): Promise<LogStore> => {
+    vfs.kill();
+    vfs.restart();
+    const store = await run.open({ replicated: true });
+    await store.flush();
+    return store;
+  };
+  const remove = async (store: LogStore): Promise<void> => {
+    const builder = new EntryBatchBuilder(store.log.lastIndex + 1, 1);
+    builder.delete(toBytes('key'));
+    builder.endEntry();
+    store.reserve(KIB, 'vital');
+    await store.log.whenFlushed(store.log.append(builder.finish()));
+  };
+  for (let exits = 0; exits < 5; exits++) await remove(await restart());
+  const [segment, other] = vfs.paths.filter((path) => path.endsWith('.segment'));
+  check(other === undefined, 'a kill has left a segment behind');
+  const end = vfs.contentOf(segment!).findLastIndex((byte) => byte !== 0);
+  vfs.flipBit(segment!, end + 16, 0);
+  const torn = vfs.contentOf(segment!);
+  vfs.capacityBytes = vfs.usedBytes;
+  await using store = await restart();
+  await remove(store);
+  check(equalBytes(vfs.contentOf(segment!), torn), 'the log has written over a torn write');
+}
+
 async function changeTables(run: StoreRun): Promise<void> {
   await using store = await run.fill(6_000, 1_400, { segmentSize: 512 * KIB });
   const { bytes, uncompressedBytes } = store.stats().compression!;
@@ -179,6 +208,7 @@ async function exceedNodeLimits(run: StoreRun): Promise<void> {
 /** The workload `store`: one store meets a lack of space, bad blocks and large records. */
 export async function runStore(seed: number): Promise<void> {
   for (const part of [
+    exitSuddenly,
     runOutOfSpace,
     changeTables,
     damageBlocks,

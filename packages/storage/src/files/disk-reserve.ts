@@ -6,10 +6,7 @@ import type { Vfs } from '../vfs/vfs.js';
 
 export const RESERVE_NAME = 'reserve';
 
-/**
- * The store reserves space once it has this many segments, because only then is there something to
- * compact.
- */
+/** The store reserves space for compaction once it has this many segments. */
 export const RESERVED_SEGMENTS = 2;
 
 /** Extra space that a file and its hint file take, since the file system allocates whole blocks. */
@@ -61,6 +58,7 @@ export class DiskReserve {
   #sizes: ReserveSizes;
   readonly #vfs: Vfs;
   readonly #copiesOnWrite: boolean;
+  readonly #isReplicated: boolean;
   readonly #pause: () => Promise<void>;
   readonly #directory: string;
   readonly #path: string;
@@ -76,8 +74,10 @@ export class DiskReserve {
     { vfs, pause }: { readonly vfs: Vfs; readonly pause: () => Promise<void> },
     directory: string,
     wanted: () => ReserveSizes,
+    isReplicated: boolean = false,
   ) {
     this.#vfs = vfs;
+    this.#isReplicated = isReplicated;
     this.#copiesOnWrite = vfs.copiesOnWrite?.(directory) ?? false;
     this.#pause = pause;
     this.#directory = directory;
@@ -88,10 +88,11 @@ export class DiskReserve {
 
   /**
    * Whether a store with this number of segments needs a reserve. On a copy-on-write file system,
-   * even accepted writes may need it, so it is needed from the first segment on.
+   * even accepted writes may need it, so it is needed from the first segment on. So it is in a
+   * replicated store, whose node has to write before it can serve a read.
    */
   isDue(segments: number): boolean {
-    return segments >= (this.#copiesOnWrite ? 1 : RESERVED_SEGMENTS);
+    return segments >= (this.#copiesOnWrite || this.#isReplicated ? 1 : RESERVED_SEGMENTS);
   }
 
   /**

@@ -179,7 +179,7 @@ export class LogWriter {
     return this.#failure;
   }
 
-  /** Continues in the last segment of a log that was closed cleanly. */
+  /** Continues in the last segment of the recovered log. */
   resume(segment: Segment, tail: number): void {
     this.space.resume(segment, tail);
   }

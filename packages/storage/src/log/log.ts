@@ -148,7 +148,7 @@ export class Log {
     );
     this.#idle = new IdleFrames(
       { clock, writer: this.#writer, commit: () => entries.commit },
-      { idleFlushMs, closedWith: resume === undefined ? 0 : sequence },
+      { idleFlushMs, closedWith: recovered.isClean ? sequence : 0 },
     );
   }
 

@@ -26,10 +26,12 @@ export interface Recovered {
   readonly lastIndex: number;
   readonly nextSegment: number;
   /**
-   * After a clean close, the position at which writing continues. Otherwise undefined: the log
-   * continues in a new segment.
+   * The position at which writing continues, if only zeros follow the last frame. After a torn
+   * write it is undefined: the log continues in a new segment, and leaves those bytes as they are.
    */
   readonly resume: { readonly segment: number; readonly tail: number } | undefined;
+  /** Whether the log ends with the frame of a clean close. */
+  readonly isClean: boolean;
   /** Id of the last segment; 0 if there is none. */
   readonly lastSegment: number;
   /** Offset after the last frame in that segment. */
@@ -81,7 +83,7 @@ export async function recover(
     const name = segments[kept.length]?.path ?? components.files.pathOf(reachesSegment);
     throw corrupt({ name, offset: 0 }, 0, 'the end of the log is damaged or missing');
   }
-  const resumes = last !== undefined && last === segments.at(-1) && chain.clean && remains.empty;
+  const resumes = last !== undefined && chain.place === kept.length - 1 && remains.empty;
   await makeDurable(components, kept, { chain, remains, resumes });
   for (const stale of segments.slice(kept.length)) {
     await components.files.forget(stale.id);
@@ -95,6 +97,7 @@ export async function recover(
     storeId: last === undefined ? undefined : storeId,
     nextSegment: Math.max((segments.at(-1)?.id ?? 0) + 1, known.nextId),
     resume: resumes ? { segment: last.id, tail: chain.offset } : undefined,
+    isClean: resumes && chain.clean,
     lastSegment: last?.id ?? 0,
     tail: chain.tail,
     // The last segment is not sealed.

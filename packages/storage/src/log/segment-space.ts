@@ -76,7 +76,7 @@ export interface SegmentSpaceOptions {
 export class SegmentSpace implements SegmentAccounts {
   readonly #vfs: Vfs;
   readonly #options: SegmentSpaceOptions;
-  /** The active segment. Undefined after an unclean stop until the first write. */
+  /** The active segment. Undefined after a torn write until the first write. */
   #segment: Segment | undefined;
   /** Offset after the last placed byte. */
   #tail = 0;
@@ -124,7 +124,7 @@ export class SegmentSpace implements SegmentAccounts {
     return this.#segment !== undefined && end <= this.#segment.reserved;
   }
 
-  /** Continues in the last segment of a log that was closed cleanly. */
+  /** Continues in the last segment of the recovered log. */
   resume(segment: Segment, tail: number): void {
     this.#segment = segment;
     this.#tail = tail;

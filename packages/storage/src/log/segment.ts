@@ -69,7 +69,7 @@ export class Segment {
     return new Segment(id, capacity, vfs.createSync(join(directory, segmentName(id))));
   }
 
-  /** Opens the last segment of a log that was closed cleanly. */
+  /** Opens the last segment of a log, to write behind its last frame. */
   static reopen(vfs: Vfs, directory: string, id: number, capacity: number): Segment {
     const file = vfs.openSync(join(directory, segmentName(id)));
     return new Segment(id, Math.max(capacity, file.size()), file);

@@ -92,7 +92,7 @@ export async function examine(
     const toCheck = { storeId, manifest, segments, totalBytes };
     const { damage, records } = await verifyFiles({ vfs, clock }, directory, toCheck, options);
     return {
-      isClean: recovered.resume !== undefined,
+      isClean: recovered.isClean,
       damage: [...lostMark, ...damage],
       records,
       files: [

@@ -35,6 +35,12 @@ export class SegmentSizes {
     return Math.max(least, segmentBytesFor(live, this.most));
   };
 
+  /** The reserve of a store with nothing to compact: one step of the log, in a new segment. */
+  leastReserve(): ReserveSizes {
+    const step = stepBytes(this.next());
+    return { compaction: 0, manifest: 0, entries: step + FILE_OVERHEAD_BYTES, step };
+  }
+
   /** The reserve is large enough for the existing segments and for new ones. */
   reserve(files: readonly SealedFile[]): ReserveSizes {
     const { space, counters } = this.log!;

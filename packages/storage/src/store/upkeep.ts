@@ -83,8 +83,13 @@ export async function startCompaction(
   const { pause } = background;
   const { automatic, bytesPerSecond } = backgroundOptions('compaction', options);
   const { compression = floor === undefined } = options;
-  const reserve = new DiskReserve({ vfs, pause }, directory, () => sizes.reserve(catalog.files));
-  await reserve.open(log.counters.segments >= RESERVED_SEGMENTS);
+  const isReplicated = floor !== undefined;
+  const beginsSmall = isReplicated && vfs.copiesOnWrite?.(directory) !== true;
+  const isSmall = (): boolean => log.counters.segments < RESERVED_SEGMENTS;
+  const wanted = () =>
+    beginsSmall && isSmall() ? sizes.leastReserve() : sizes.reserve(catalog.files);
+  const reserve = new DiskReserve({ vfs, pause }, directory, wanted, isReplicated);
+  await reserve.open(beginsSmall || !isSmall());
   const relocation = new Relocation({ ...keys, vfs, pause, log, catalog, files });
   const liveBytesOf = (id: number): number => keys.live.liveOf(relocation.slotOf(id));
   const manifestWriter = new ManifestWriter(

@@ -143,6 +143,7 @@ describe('a full disk', () => {
     const machine = new Machine();
     let log = await opened(machine);
     machine.vfs.capacityBytes = 4_096;
+    await machine.tear();
     log = await machine.crash();
     expect(await valuesOf(log)).toEqual(['flushed']);
     machine.clock.pass(100);

@@ -248,7 +248,8 @@ describe('the flush mark', () => {
       content.set(encodeSegmentHeader({ ...header, isMarked: false }));
       await replace(machine, path, content);
     }
-    // After a kill, the log continues in a new segment.
+    // After a torn write, the log continues in a new segment.
+    await machine.tear();
     await (await machine.open()).close();
     const after = await headers();
     expect(after.length).toBeGreaterThan(before.length);

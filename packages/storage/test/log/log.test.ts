@@ -192,7 +192,7 @@ describe('segments', () => {
     await again.close();
   });
 
-  it('continue after a clean close, but not after a crash', async () => {
+  it('continue after a clean close, but not after a torn write', async () => {
     const machine = new Machine();
     let log = await machine.open();
     await log.whenFlushed(log.append(batchOf(1, 1, 'a')));
@@ -200,6 +200,7 @@ describe('segments', () => {
     log = await machine.open();
     await log.whenFlushed(log.append(batchOf(2, 1, 'b')));
     expect(log.counters.segments).toBe(1);
+    await machine.tear();
     log = await machine.crash();
     await log.whenFlushed(log.append(batchOf(3, 1, 'c')));
     expect(log.counters.segments).toBe(2);
@@ -289,6 +290,7 @@ describe('idle frames', () => {
     await first.whenFlushed(first.append(batchOf(1, 1, 'a')));
     machine.vfs.crash();
     machine.vfs.restart();
+    await machine.tear();
     const log = await machine.open();
     expect(log.withoutCheckpoint).toEqual([]);
     machine.clock.pass(100);

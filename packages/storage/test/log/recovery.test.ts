@@ -195,6 +195,28 @@ describe('damage', () => {
 });
 
 describe('after a crash', () => {
+  it('the log continues in its segment, and does not keep one for each exit', async () => {
+    const machine = new Machine();
+    const values = Array.from({ length: 50 }, (_, run) => `run ${run}`);
+    for (const [run, value] of values.entries()) {
+      const log = await machine.crash({ segmentSize: 64 * 1024 });
+      await log.whenFlushed(log.append(batchOf(run + 1, 1, value)));
+      if (run % 2 === 0) machine.vfs.kill();
+    }
+    expect(await machine.segments()).toHaveLength(1);
+    expect(await valuesOf(await machine.crash())).toEqual(values);
+  });
+
+  it('the log does not write over a torn write', async () => {
+    const { machine, segments } = await machineWithLog({ marked: false });
+    const path = segments.at(-1)!;
+    flip(machine, path, offsetOf(machine, path, VALUES.at(-1)!) + 300);
+    const before = machine.vfs.contentOf(path);
+    const log = await machine.open();
+    await log.whenFlushed(log.append(batchOf(12, 1, 'another')));
+    expect(machine.vfs.contentOf(path)).toEqual(before);
+  });
+
   it('an empty file, or one of zeros, for the next segment is removed', async () => {
     for (const size of [0, 10, 4_096]) {
       const { machine, segments } = await machineWithLog({ marked: true });
@@ -206,7 +228,8 @@ describe('after a crash', () => {
       expect(await valuesOf(log)).toEqual(VALUES);
       expect(await machine.segments()).toEqual(segments);
       await log.whenFlushed(log.append(batchOf(13, 1, 'next')));
-      // An id that was in use is never used again.
+      await log.rollOver();
+      // The process does not use that id again.
       expect((await machine.segments()).at(-1)).toBe('/log/00000000000000ab.segment');
       expect(await valuesOf(await machine.crash())).toEqual([...VALUES, 'next']);
     }

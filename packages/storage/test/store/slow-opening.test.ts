@@ -16,6 +16,9 @@ it('an idle frame during the start of a store hides no segment from it', async (
   vfs.crash();
   await turns();
   vfs.restart();
+  // After a torn write, the idle frame begins a segment.
+  const segment = `${DIRECTORY}/0000000000000001.segment`;
+  vfs.flipBit(segment, vfs.contentOf(segment).length - 1, 0);
   const list = vfs.list.bind(vfs);
   vfs.list = async (path) => {
     await turns(30);

@@ -26,6 +26,12 @@ export class Machine {
     return this.open(options);
   }
 
+  /** Leaves a byte behind the last frame, as a torn write does. */
+  async tear(): Promise<void> {
+    const path = (await this.segments()).at(-1)!;
+    this.vfs.flipBit(path, this.vfs.contentOf(path).length - 1, 0);
+  }
+
   async segments(): Promise<string[]> {
     const names = await this.vfs.list(DIRECTORY);
     return names
