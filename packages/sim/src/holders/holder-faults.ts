@@ -25,12 +25,13 @@ export const HOLDER_FAULTS: Readonly<Record<string, Fault>> = {
     return 0;
   },
   /** Only a holder that can be found may be silent for longer than a session lives. */
-  stop: ({ dice, holder }, victim) => {
+  stop: ({ dice, holder, world }, victim) => {
     const isLong = victim === holder && victim.folder.sockets.includes('node') && dice.chance(0.4);
     const ms = isLong
       ? dice.within(SESSION_TTL_MS, 2 * SESSION_TTL_MS)
       : dice.within(1, MAX_STOP_MS);
     victim.process.pause(ms);
+    victim.stoppedUntil = world.now + ms;
     return ms;
   },
   failOnce: ({ dice, vfs }) => {
@@ -49,8 +50,9 @@ export const HOLDER_FAULTS: Readonly<Record<string, Fault>> = {
     world.clock.setTimer(() => (victim.folder.lacksDescriptors = false), MAX_STOP_MS);
     return MAX_STOP_MS;
   },
-  removeSockets: ({ directory }) => {
-    directory.entries.clear();
+  /** Clients cannot tell a stopped holder without a socket from one that turns them away. */
+  removeSockets: ({ directory, holder, world }) => {
+    if ((holder?.stoppedUntil ?? 0) <= world.now + MAX_STOP_MS) directory.entries.clear();
     return 0;
   },
   losePower: (machine) => {

@@ -23,7 +23,7 @@ export function runHolders(seed: number, trace?: (line: string) => void): Promis
   return machine.world.run(async () => {
     const caused: string[] = [];
     for (let count = 0; count < 3; count++) startOne(machine);
-    await recover(machine, AFTER_FAULTS_MS);
+    await recover(machine);
     for (let round = 0; round < ROUNDS; round++) caused.push(...(await runRound(machine)));
     await stayCalm(machine);
     await checkWrites(machine);
@@ -57,9 +57,14 @@ async function runRound(machine: MachineOfPrograms): Promise<string[]> {
   if (programs.length >= MOST_PROGRAMS) void dice.pick(programs).end(true);
   startOne(machine);
   await world.sleep(endsAt - world.now);
-  // A process that has died without a socket keeps its lock until its session ends.
-  const mayBeUnseen = names.length > 1 && names.includes('removeSockets');
-  await recover(machine, AFTER_FAULTS_MS + (mayBeUnseen ? 2 * SESSION_TTL_MS : 0));
+  if (names.includes('removeSockets')) {
+    // The sockets come back, but a process that has died meanwhile is noticed only by its silence.
+    await untilAnswered(machine, AFTER_FAULTS_MS);
+    await world.sleep(CALM_MS);
+    // Each new holder counts the time to live anew.
+    if (names.length > 1) await untilGranted(machine, 3 * SESSION_TTL_MS);
+  }
+  await recover(machine);
   const perSecond = ((directory.connects - connects) * 1_000) / Math.max(1_000, world.now - since);
   if (perSecond > MAX_CONNECTS_PER_SECOND) {
     throw new Error(`the processes try to connect ${perSecond.toFixed(0)} times a second`);
@@ -67,20 +72,19 @@ async function runRound(machine: MachineOfPrograms): Promise<string[]> {
   return names;
 }
 
-async function recover(machine: MachineOfPrograms, lockMs: number): Promise<void> {
-  const { world, programs } = machine;
+async function recover(machine: MachineOfPrograms): Promise<void> {
+  const { programs } = machine;
   await untilAnswered(machine, AFTER_FAULTS_MS);
-  const since = world.now;
-  await until(
-    machine,
-    'the lock has not passed on',
-    lockMs + MAX_LOCKED_MS,
-    () => machine.answers.grantedAt > since,
-  );
+  await untilGranted(machine, AFTER_FAULTS_MS + MAX_LOCKED_MS);
   await until(machine, 'a program has not ended', AFTER_FAULTS_MS, () =>
     programs.every((one) => one.isWorking),
   );
   await untilAnswered(machine, AFTER_FAULTS_MS);
+}
+
+function untilGranted(machine: MachineOfPrograms, ms: number): Promise<void> {
+  const since = machine.world.now;
+  return until(machine, 'the lock has not passed on', ms, () => machine.answers.grantedAt > since);
 }
 
 function untilAnswered(machine: MachineOfPrograms, ms: number): Promise<void> {
@@ -98,9 +102,9 @@ async function stayCalm(machine: MachineOfPrograms): Promise<void> {
   for (const program of programs.filter(({ role }) => role === 'application'))
     machine.kill(program);
   machine.start('command');
-  await recover(machine, AFTER_FAULTS_MS);
+  await recover(machine);
   machine.start('application');
-  await recover(machine, AFTER_FAULTS_MS);
+  await recover(machine);
   await world.sleep(CALM_MS);
   if (machine.holder?.role !== 'application') {
     throw new Error(`${machine.holder?.name} holds the directory beside an application`);

@@ -55,6 +55,7 @@ export class Program {
   readonly client: Client;
   /** Whether the writes of its node to the disk fail. */
   cannotWrite = false;
+  stoppedUntil = 0;
   /** When it last had the answer to a write. */
   answeredAt: number = Number.NEGATIVE_INFINITY;
   /** The lock of the database, while the program relies on it. */
