@@ -68,6 +68,8 @@ export class ClientWatch {
         shared.forgetClient(mark);
         break;
       }
+      // This process may end before it checks again, and should leave no socket.
+      if (attempt === 0) shared.markGone(mark);
       await sleep(clock, doubledDelay(...RECHECK_MS, attempt), signal);
     }
     this.#gone.delete(mark);

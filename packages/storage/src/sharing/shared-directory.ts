@@ -220,6 +220,10 @@ export class SharedDirectory<Socket extends Link> {
     return false;
   }
 
+  markGone(mark: number): void {
+    this.folder.replaceByFile(clientName(mark));
+  }
+
   forgetClient(mark: number): void {
     this.folder.remove(clientName(mark));
   }
