@@ -47,7 +47,8 @@ async function runRound(machine: MachineOfPrograms): Promise<string[]> {
   for (const name of names) {
     await world.sleep(dice.within(1, dice.pick([10, 200])));
     if (programs.length === 0) startOne(machine);
-    const victim = (dice.chance(0.6) ? machine.holder : undefined) ?? dice.pick(programs);
+    const withLock = programs.find(({ lock }) => lock !== undefined);
+    const victim = dice.pick([machine.holder, withLock]) ?? dice.pick(programs);
     machine.say(`fault: ${name}, ${victim.name}`);
     endsAt = Math.max(endsAt, world.now + HOLDER_FAULTS[name]!(machine, victim));
   }
