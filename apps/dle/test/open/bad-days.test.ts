@@ -59,6 +59,19 @@ it('the calls on a directory that was replaced say to open it again, and create 
   expect(await db.get('key')).toBeUndefined();
 });
 
+it('a damaged directory without its identity gets no advice for a cluster', async () => {
+  const directory = newDirectory();
+  const folder = join(directory, 'node-1');
+  await (await open(directory)).close();
+  for (const name of fs.readdirSync(folder)) {
+    if (name.startsWith('identity') || name.endsWith('.segment')) fs.unlinkSync(join(folder, name));
+  }
+  await expect(open(directory)).rejects.toMatchObject({
+    code: 'DLE_CORRUPT',
+    message: expect.not.stringContaining('member'),
+  });
+});
+
 it('the deletion of the link through which the holder has come stops nothing', async () => {
   const directory = newDirectory();
   const link = join(dirname(directory), 'link');

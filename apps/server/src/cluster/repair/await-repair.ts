@@ -19,7 +19,7 @@ export interface AwaitRepairOptions {
   readonly directory: string;
   /** Id of this node. */
   readonly id: number;
-  /** Whether the node has no other members, even if its identity file does not list them yet. */
+  /** Whether the node has no other members, even if its identity file does not say so. */
   readonly isAlone?: boolean;
   /** Further addresses of members, from the option `peers`. */
   readonly hints: readonly string[];
@@ -52,8 +52,12 @@ export async function awaitRepair(
   damage: DleError,
   { attempts, wasReset }: EarlierRepairs,
 ): Promise<boolean> {
+  if (isAlone) {
+    const { code, message, details, cause = damage } = damage;
+    throw new DleError(code, `${message}: restore a backup with 'dle restore'`, { cause, details });
+  }
   if (identity === undefined) throw withAdvice(damage, 'its identity file cannot be read either');
-  if (isAlone || !canBeRepaired(identity, id)) {
+  if (!canBeRepaired(identity, id)) {
     throw withAdvice(damage, 'the cluster has no other voter');
   }
   const { instance, cluster, termCeiling, addresses, members = [] } = identity;
