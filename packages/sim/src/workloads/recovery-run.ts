@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import type { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { endOfLog } from '@dle/raft/internal';
 import { createNode } from '@dle/server';
@@ -47,9 +48,12 @@ class RecoveryRun {
     const { dice, machines } = cluster;
     return cluster.run(async () => {
       const former = await cluster.serving();
-      await this.#write([former], 5);
+      // A leader that is cut off appends only the puts of a session that is open.
+      const client = cluster.clientOf([former]);
+      await this.#put(client, 5);
       cluster.isolate(former);
-      await this.#write([former], dice.pick([0, 60, 60]));
+      await this.#put(client, dice.pick([0, 60, 60]));
+      await client.close();
       former.crash();
       cluster.network.links.heal();
       const others = machines.filter((machine) => machine !== former && !machine.isSpare);
@@ -73,8 +77,12 @@ class RecoveryRun {
   }
 
   async #write(machines: readonly Machine[], count: number): Promise<void> {
+    await using client = this.#cluster.clientOf(machines);
+    await this.#put(client, count);
+  }
+
+  async #put(client: Client, count: number): Promise<void> {
     const cluster = this.#cluster;
-    const client = cluster.clientOf(machines);
     const termOf = (machine: Machine): number => coreOf(machine)?.term ?? 0;
     const newestTerm = (): number => Math.max(...cluster.machines.map(termOf));
     const put = async (): Promise<void> => {
@@ -83,7 +91,6 @@ class RecoveryRun {
       this.#written.push({ key, index, term: Math.max(before, newestTerm()) });
     };
     await Promise.allSettled(Array.from({ length: count }, put));
-    await client.close();
   }
 
   /** Adds, removes or replaces a voter. Resolves when the joint configuration is in a log. */
