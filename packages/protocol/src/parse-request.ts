@@ -1,4 +1,4 @@
-import { crc32 } from '@dle/common';
+import { crc32, MAX_KEY_BYTES } from '@dle/common';
 import { EMPTY_BYTES } from '@dle/common/internal';
 import { parseAccessChange } from './access.js';
 import { ByteReader } from './byte-reader.js';
@@ -80,6 +80,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
     'keysOnly',
     'omitsLabels',
     'prefixes',
+    'links',
   ]),
   count: new Set(['op', 'cursor', 'maxBytes', 'level', 'limit', 'reverse', 'keysOnly']),
   watch: new Set(['op', 'after', 'waitMs']),
@@ -266,8 +267,16 @@ function parseRange(op: 'range' | 'count', fields: FieldReader, raw: Uint8Array)
     keysOnly: fields.flag('keysOnly'),
     ...(fields.optionalFlag('omitsLabels') && { omitsLabels: true }),
     ...(fields.has('prefixes') && { prefixes: readPrefixes(fields) }),
+    ...(fields.has('links') && { links: readLinks(fields) }),
     level: fields.oneOf('level', READ_LEVELS),
   };
+}
+
+function readLinks(fields: FieldReader): RangeRequest['links'] {
+  const links = fields.map('links');
+  const [prefix, guard] = [links.text('prefix', MAX_KEY_BYTES), links.text('guard', MAX_KEY_BYTES)];
+  checkKeyLength(Buffer.byteLength(guard));
+  return { prefix, guard, revision: links.integer('revision') };
 }
 
 function readPrefixes(fields: FieldReader): readonly string[] {

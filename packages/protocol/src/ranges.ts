@@ -15,6 +15,15 @@ export interface KeyBounds {
   readonly lt: Uint8Array | undefined;
 }
 
+/** Makes each entry of a range lead to another key, whose value takes the place of its own. */
+interface Links {
+  /** That key is this prefix, followed by the value of the entry. */
+  readonly prefix: string;
+  /** The range fails with `DLE_CONFLICT` unless this key has `revision`. */
+  readonly guard: string;
+  readonly revision: number;
+}
+
 /**
  * Requests one page of a range, read at one revision. The node that receives the request answers
  * it.
@@ -38,6 +47,7 @@ export interface RangeRequest {
   readonly omitsLabels?: boolean | undefined;
   /** Reads only the keys of `range` with these prefixes, one prefix after the other. */
   readonly prefixes?: readonly string[] | undefined;
+  readonly links?: Links | undefined;
   /** Only used for the first page. */
   readonly level: ReadLevel;
 }

@@ -34,10 +34,10 @@ export type Condition =
   | { readonly type: 'none'; readonly range: KeyBounds };
 
 /**
- * How long a key lives: a number of milliseconds, until it is deleted, as long as before, or as
- * long as the session of the call.
+ * How long a key lives: a number of milliseconds, until it is deleted, as long as before, as long
+ * as the session of the call, or exactly as long as another key after the operations so far.
  */
-export type Lifetime = number | 'unlimited' | 'keep' | 'session';
+export type Lifetime = number | 'unlimited' | 'keep' | 'session' | { readonly as: Uint8Array };
 
 export type Operation =
   | {
@@ -144,6 +144,8 @@ const NONE: readonly never[] = [];
 const LIFETIMES = ['unlimited', 'keep', 'session'] as const;
 /** The value after the other lifetimes. A number of milliseconds follows it. */
 const TTL_LIFETIME: number = LIFETIMES.length;
+/** A key follows it. */
+const SHARED_LIFETIME: number = TTL_LIFETIME + 1;
 
 /** `isRetry`: an earlier attempt may have arrived. */
 export function transactionsRequest(raw: Uint8Array, isRetry: boolean): Envelope {
@@ -270,6 +272,9 @@ function writeLifetime(writer: ByteWriter, lifetime: Lifetime): void {
   if (typeof lifetime === 'number') {
     writer.uint8(TTL_LIFETIME);
     writer.uint64(lifetime);
+  } else if (typeof lifetime === 'object') {
+    writer.uint8(SHARED_LIFETIME);
+    writer.key(lifetime.as);
   } else writer.uint8(LIFETIMES.indexOf(lifetime));
 }
 
@@ -413,6 +418,7 @@ function readTtl(reader: ByteReader): number {
 function readLifetime(reader: ByteReader): Lifetime {
   const kind = reader.uint8();
   if (kind === TTL_LIFETIME) return readTtl(reader);
+  if (kind === SHARED_LIFETIME) return { as: readKey(reader) };
   const lifetime = LIFETIMES[kind];
   if (lifetime === undefined) throw reader.invalid('unknown lifetime');
   return lifetime;

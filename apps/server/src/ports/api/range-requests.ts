@@ -15,10 +15,10 @@ import type { PagedRange, UndoablePage } from '../../state/replica/range-cursors
 const MAX_RANGE_MS = 600_000;
 
 export function pagedRangeOf(request: RangeRequest): PagedRange {
-  const { op, range, reverse, keysOnly, limit = Number.POSITIVE_INFINITY } = request;
+  const { op, range, reverse, keysOnly, links, limit = Number.POSITIVE_INFINITY } = request;
   const maxMs = op === 'range' ? MAX_RANGE_MS : Number.POSITIVE_INFINITY;
   const parts = request.prefixes?.map((prefix) => partOf(range, toBytes(prefix)));
-  return { range, parts, reverse, keysOnly, limit, maxMs };
+  return { range, parts, reverse, keysOnly, links, limit, maxMs };
 }
 
 /** A prefix must lie within the range, because only the range is checked against the role. */

@@ -163,6 +163,11 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
       for (const key of readKeys(request.raw)) permissions.requireKey('read', key);
       return;
     case 'range':
+      permissions.requireRange('read', request.range);
+      if (request.links === undefined) return;
+      permissions.requireKey('read', toBytes(request.links.prefix));
+      permissions.requireKey('read', toBytes(request.links.guard));
+      return;
     case 'count':
     case 'dump':
     case 'watch':
@@ -244,6 +249,10 @@ function authorizeOperation(permissions: Permissions, operation: Operation): voi
   switch (operation.type) {
     case 'put':
     case 'append':
+      if (typeof operation.lifetime === 'object')
+        permissions.requireKey('read', operation.lifetime.as);
+      permissions.requireKey('write', operation.key);
+      return;
     case 'touch':
     case 'delete':
       permissions.requireKey('write', operation.key);

@@ -1,11 +1,12 @@
 import type { DleError } from '@dle/common';
 import { type PackedPage, PackedReader } from '@dle/common/internal';
-import type { KeyBounds } from '@dle/protocol';
+import type { KeyBounds, RangeRequest } from '@dle/protocol';
 import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
 import { longReadsOf } from '@dle/storage/internal';
 import { type Deadline, databaseRanges } from '../records/system-keys.js';
 import { type Omissions, OmittedKeys } from './omitted-keys.js';
 import { RangeLabels } from './range-labels.js';
+import { checkGuard, RangeLinks } from './range-links.js';
 import { type RangePage, RangeStrings } from './range-strings.js';
 
 export interface RangeQuery extends Omissions {
@@ -14,6 +15,7 @@ export interface RangeQuery extends Omissions {
   readonly parts?: readonly KeyBounds[] | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
+  readonly links?: RangeRequest['links'];
   /** Maximum number of entries in all pages together. */
   readonly limit: number;
   /** Whether a key may be a paged string. */
@@ -36,6 +38,8 @@ export interface ReadEntries {
 
 /** Maximum number of entries in one read of the store. */
 const MAX_ENTRIES_PER_READ = 65_536;
+/** The same for links, whose entries grow when they are followed. */
+const MAX_LINKS_PER_READ = 512;
 /** The deadlines of a page of this size fit into the control part of an answer. */
 const MAX_DEADLINE_PAGE: number = 1024 * 1024;
 /** Up to this size in bytes, entries that do not fit into a page are kept for the next. */
@@ -53,6 +57,7 @@ export class RangeReader {
   #read: RangePage[] = [];
   readonly #strings: RangeStrings | undefined;
   readonly #labels: RangeLabels | undefined;
+  readonly #links: RangeLinks | undefined;
   readonly #omitted: OmittedKeys | undefined;
   /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
@@ -65,7 +70,8 @@ export class RangeReader {
   #failure: DleError | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
-    const { range, reverse, keysOnly, limit, expiredAt, database = 0 } = query;
+    const { range, reverse, keysOnly, limit, expiredAt, links, database = 0 } = query;
+    if (links !== undefined) checkGuard(store, links);
     const parts = (query.parts ?? [range]).flatMap((part) => databaseRanges(database, part));
     if (reverse) parts.reverse();
     this.#parts = parts.map(({ gte, lt }) => {
@@ -77,8 +83,11 @@ export class RangeReader {
     this.#hasDeadlines = query.hasDeadlines === true;
     this.#mayBeEmpty = query.omitsCollections === true;
     if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
-    if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
-    if (query.hasLabels === true) this.#labels = new RangeLabels(store);
+    if (links !== undefined) this.#links = new RangeLinks(store, links);
+    else {
+      if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
+      if (query.hasLabels === true) this.#labels = new RangeLabels(store);
+    }
     this.#store = store;
     this.#pinsFiles = longReadsOf(store).watchPins();
   }
@@ -124,6 +133,10 @@ export class RangeReader {
       if (this.#read.length === 0) await this.#readMore(remainingBytes);
       const [page] = this.#read;
       if (page === undefined) return { entries, hasMore: this.#parts.length > 0 };
+      if (page.hasLinks === true) {
+        this.#read.splice(0, 1, ...(await this.#links!.follow(page, remainingBytes)));
+        continue;
+      }
       if (page.paged !== undefined) {
         if (entries.length > 0 && page.paged.bytes > remainingBytes) {
           this.#dropLarge();
@@ -157,16 +170,20 @@ export class RangeReader {
     this.#omitted?.close();
     this.#strings?.close();
     this.#labels?.close();
+    this.#links?.close();
     this.#leave?.();
   }
 
   /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */
   async #readMore(maxBytes: number): Promise<void> {
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
-      const maxEntries = Math.min(this.#limit, MAX_ENTRIES_PER_READ);
+      const most = this.#links === undefined ? MAX_ENTRIES_PER_READ : MAX_LINKS_PER_READ;
+      const maxEntries = Math.min(this.#limit, most);
       const { pages } = await part.nextPacked(maxEntries, Math.max(maxBytes, 1));
       this.#read = this.#omitted === undefined ? [...pages] : await this.#omitted.without(pages);
       if (this.#strings !== undefined) this.#read = await this.#strings.separate(this.#read);
+      if (this.#links !== undefined)
+        this.#read = this.#read.map(({ bytes, count }) => ({ bytes, count, hasLinks: true }));
       if (this.#read.length > 0 || (pages.length > 0 && this.#mayBeEmpty)) return;
       if (pages.length > 0) continue;
       void part.close();

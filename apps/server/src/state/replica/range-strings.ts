@@ -7,6 +7,8 @@ import { keyInLifetime, lifetimeKey, pagedKey, stringPageKey } from '../records/
 
 /** Some entries of a range. A paged string is a page by itself, and must be assembled first. */
 export interface RangePage extends PackedPage {
+  /** Set if the values are links that must be followed first. */
+  readonly hasLinks?: boolean;
   readonly paged?: {
     /** About the size of the assembled entry. */
     readonly bytes: number;

@@ -331,6 +331,10 @@ export class Evaluator {
   ): StoredLifetime | undefined {
     if (lifetime === 'unlimited') return undefined;
     if (lifetime === 'keep') return keys.lifetimeOf(key);
+    if (typeof lifetime === 'object') {
+      const other = keys.get(lifetime.as)?.lifetime;
+      return other !== undefined && 'due' in other ? other : undefined;
+    }
     if (lifetime !== 'session') return this.#components.lifetimes.after(lifetime);
     if (call !== undefined) return { session: call.session };
     const message = 'a key that belongs to a session can only be written through that session';

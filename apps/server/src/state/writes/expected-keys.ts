@@ -37,6 +37,9 @@ export function expectKeysOf(transaction: Transaction, keys: RequestKeys): void 
     } else if (operation.type === 'release' && call !== undefined) {
       const key = lockKey(operation.key);
       for (const one of [key, ownedKey(call.session, key), operation.key]) keys.expect(one, true);
-    } else if ('key' in operation) keys.expect(operation.key, operation.type !== 'put');
+    } else if (operation.type === 'put') {
+      keys.expect(operation.key, false);
+      if (typeof operation.lifetime === 'object') keys.expect(operation.lifetime.as, true);
+    } else if ('key' in operation) keys.expect(operation.key, true);
   }
 }

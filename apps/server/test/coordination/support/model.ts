@@ -211,7 +211,7 @@ function perform(
       let life: Life | undefined;
       if (lifetime === 'keep') life = found?.life;
       else if (lifetime === 'session') life = { session: idOf(call!) };
-      else if (lifetime !== 'unlimited') life = { ttlMs: lifetime, since: now };
+      else if (typeof lifetime === 'number') life = { ttlMs: lifetime, since: now };
       change({ value: toText(one.value)!, revision, life });
       return undefined;
     }
