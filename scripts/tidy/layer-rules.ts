@@ -74,6 +74,8 @@ const ROWS: Record<string, readonly (readonly string[])[]> = {
     ['sessions'],
     ['kv'],
     ['watch', 'admin'],
+    ['table'],
+    ['transact'],
     ['queue', 'replicate', 'survey'],
     ['cli'],
   ],

@@ -25,6 +25,7 @@ const PAGES = [
   'docs/open.md',
   'docs/client.md',
   'docs/coordination.md',
+  'docs/tables.md',
   'docs/jobs.md',
   'docs/replicate.md',
   'docs/store.md',

@@ -70,6 +70,7 @@ import { PlainWrites } from './kv/plain-writes.js';
 import { type DumpedPair, type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, readEntries, readEntry } from './kv/reads.js';
 import { type ResultsIn, type Spaces, sendInSpaces, type TxnInSpaces } from './kv/space-txn.js';
+import { type Requirement, Transactor } from './kv/transactor.js';
 import type { Txn, TxnResult } from './kv/txn.js';
 import { UpdateOrder } from './kv/update-order.js';
 import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
@@ -104,6 +105,12 @@ import {
   type WriteOptions,
 } from './sessions/write-options.js';
 import { Space } from './space.js';
+import type { GivenDefinition } from './table/definition.js';
+import type { TableComponents } from './table/stored-table.js';
+import type { IndexesOf, Table } from './table/table.js';
+import { openTable } from './table/tables.js';
+import type { FieldList, FieldLists, TableDefinition, TupleOf } from './table/types.js';
+import { type TransactionWork, type TransactOptions, transact } from './transact/transaction.js';
 import { Calls, openTransport, refuseWrite } from './transport/calls.js';
 import type { LocalNode } from './transport/local-node.js';
 import type { Live, LiveOptions } from './watch/live.js';
@@ -141,6 +148,7 @@ export class Client implements AsyncDisposable {
 
   readonly #writes: Writes;
   readonly #updates: Updates;
+  readonly #tables: TableComponents;
   readonly #sessions: Sessions;
   readonly #locks: Locks;
   readonly #watches: Watches;
@@ -193,6 +201,8 @@ export class Client implements AsyncDisposable {
     this.#writes = new Writes({ calls, transactions, sessions, gate });
     const turns = new UpdateOrder({ clock, locks: this.#locks });
     this.#updates = new Updates({ calls, writes: this.#writes, turns });
+    const transactor = new Transactor({ calls, writes: this.#writes, turns });
+    this.#tables = { client: this, calls, transactor };
     this.#watches = new Watches(calls);
     const background = calls.inBackground();
     const watches = new Watches(background);
@@ -205,9 +215,12 @@ export class Client implements AsyncDisposable {
     this.#queues = new Queues({
       client: this,
       runtime: components,
-      readPrefixes: (prefix, prefixes, options) => readRange(calls, { prefix }, options, prefixes),
+      readPrefixes: (prefix, prefixes, options) =>
+        readRange(calls, { prefix }, options, { prefixes }),
       openSession: (sessionOptions) => this.#sessions.open(sessionOptions),
       txnIn: async (session, txn, txnOptions) => this.#writes.txn(txn, txnOptions, session),
+      transact: (work, transactOptions, required) =>
+        this.#transact(work, transactOptions, required),
     });
 
     this.access = new Access(calls);
@@ -446,6 +459,50 @@ export class Client implements AsyncDisposable {
     return this.#calls.runWrite('update', key, options, () =>
       this.#calls.components.keepAlive.hold(this.#updates.update(keyOf(key), change, options)),
     );
+  }
+
+  /**
+   * Calls `work`, and commits its changes at once if all that it has read is still current.
+   * Otherwise it calls `work` again, for up to `timeoutMs`. Resolves with the result of `work`.
+   */
+  transact<Result, Given extends Fields>(
+    work: TransactionWork<Result>,
+    options?: Guarded<Given, TransactOptions>,
+  ): Promise<Result>;
+  transact<Result>(work: TransactionWork<Result>, options?: TransactOptions): Promise<Result> {
+    return this.#transact(work, options, undefined);
+  }
+
+  #transact<Result>(
+    work: TransactionWork<Result>,
+    options: TransactOptions | undefined,
+    required: Requirement | undefined,
+  ): Promise<Result> {
+    return this.#calls.runWrite('transact', undefined, options, () =>
+      transact(this.#tables, work, options, required && [required]),
+    );
+  }
+
+  /**
+   * Resolves with the table `name`, which it creates if there is none. An index that the stored
+   * table lacks is built in the background.
+   *
+   * @throws DleError `DLE_INVALID_ARGUMENT`: the stored table has another key, or other fields in
+   * an   index of the same name
+   */
+  table<
+    Row extends object = Record<string, unknown>,
+    Input = Row,
+    const Key extends FieldList<Row> = FieldList<Row>,
+    const Indexes extends FieldLists<Row> = Record<never, never>,
+    const Unique extends FieldLists<Row> = Record<never, never>,
+  >(
+    name: string,
+    definition: TableDefinition<Input, Row, Key, Indexes, Unique>,
+    options?: CallOptions,
+  ): Promise<Table<Row, Input, TupleOf<Row, Key>, IndexesOf<Row, Indexes, Unique>>>;
+  table(name: string, definition: GivenDefinition, options?: CallOptions): Promise<unknown> {
+    return this.#calls.run('table', name, () => openTable(this.#tables, name, definition, options));
   }
 
   /**
@@ -767,6 +824,11 @@ export class Client implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** @internal */
+  static tablesOf(client: Client): TableComponents {
+    return client.#tables;
   }
 
   /** The node of a directory. Undefined for a client of a cluster. @internal */

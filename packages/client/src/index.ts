@@ -93,5 +93,23 @@ export type {
   SpaceWatchEvent,
   SpaceWatchOptions,
 } from './space.js';
+export type { IndexReport, IndexStatus } from './table/index-builds.js';
+export type {
+  Page,
+  PageOptions,
+  TableCountOptions,
+  TableRangeOptions,
+} from './table/ordered-reads.js';
+export { typed } from './table/records.js';
+export type {
+  ReadyOptions,
+  RecordOptions,
+  Table,
+  TableChange,
+  TableIndex,
+  TableWatchEvent,
+} from './table/table.js';
+export type { KeyPart, Schema, TableDefinition, TtlOptions } from './table/types.js';
+export type { Transaction, TransactionWork, TransactOptions } from './transact/transaction.js';
 export type { Live, LiveListener, LiveOptions } from './watch/live.js';
 export type { Change, WatchEvent, WatchOptions } from './watch/watch.js';

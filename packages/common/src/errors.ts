@@ -40,6 +40,7 @@ export type DleErrorCode =
   | 'DLE_TRANSFER_FAILED'
   | 'DLE_CURSOR_LOST'
   | 'DLE_CONFLICT'
+  | 'DLE_DUPLICATE'
   | 'DLE_WRONG_TYPE'
   | 'DLE_LIMIT'
   | 'DLE_SESSION_ENDED'

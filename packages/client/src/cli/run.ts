@@ -16,6 +16,7 @@ import { queueCommand } from './commands/queue.js';
 import { dumpCommand, rangeCommand } from './commands/range.js';
 import { roleCommand } from './commands/role.js';
 import { statusCommand } from './commands/status.js';
+import { tableCommand } from './commands/table.js';
 import { tokenCommand } from './commands/token.js';
 import { txnCommand } from './commands/txn.js';
 import { upgradeCommand } from './commands/upgrade.js';
@@ -84,6 +85,7 @@ function parser(
     .command(txnCommand)
     .command([isList ? lockListCommand : lockCommand(program)] as FurtherCommand[])
     .command(queueCommand(program))
+    .command(tableCommand)
     .command(machineCommand)
     .command(loadCommand)
     .command(dumpCommand)

@@ -8,6 +8,7 @@ import {
   parseDumpPage,
   parseRangePage,
   RangeEntries,
+  type RangeRequest,
   rangeRequest,
   readPairs,
 } from '@dle/protocol';
@@ -37,6 +38,8 @@ export interface RangeOptions extends ReadOptions {
   readonly onOmitted?: DumpOptions['onOmitted'] | undefined;
 }
 
+type Extras = Pick<RangeRequest, 'prefixes' | 'links'>;
+
 const OPTIONS: OptionNames<RangeOptions> = {
   limit: true,
   reverse: true,
@@ -46,23 +49,23 @@ const OPTIONS: OptionNames<RangeOptions> = {
 };
 
 /**
- * Returns the entries of a range in key order, all read at one revision. With `prefixes`, it
- * returns only the keys with these, one prefix after the other.
+ * Returns the entries of a range in key order, all read at one revision.
  */
 export function readRange(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
-  prefixes?: readonly string[],
+  extras?: Extras,
 ): AsyncGenerator<KeyEntry, void, undefined> {
-  return oneByOne(readPages(calls, range, options, prefixes));
+  return oneByOne(readPages(calls, range, options, extras));
 }
 
-async function* readPages(
+/** Like `readRange`, with the entries of each answer together. */
+export async function* readPages(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
-  prefixes: readonly string[] | undefined,
+  extras: Extras | undefined,
 ): AsyncGenerator<Chunk<KeyEntry>, void, undefined> {
   checkOptions(options, OPTIONS, 'range');
   const { level = 'linearizable', reverse = false, keysOnly = false } = options ?? {};
@@ -75,7 +78,7 @@ async function* readPages(
     route: calls.route(level),
     timeoutMs: calls.timeout(options),
     signal,
-    request: (cursor) => rangeRequest({ ...common, prefixes, cursor, maxBytes: PAGE_BYTES }),
+    request: (cursor) => rangeRequest({ ...common, ...extras, cursor, maxBytes: PAGE_BYTES }),
     parse: ({ control, raw }) => parseRangePage(control, raw),
   });
   for await (const page of pages) {

@@ -33,19 +33,19 @@ const KEYS_OF_RANGE = ['key', 'prefix', 'gt', 'gte', 'lt', 'lte'] as const;
  */
 export class SpaceConversion<Value> {
   readonly client: object;
-  readonly #records: TypedRecords<Value>;
+  readonly records: TypedRecords<Value>;
   #readsCounters: boolean | undefined;
 
   constructor(client: object, records: TypedRecords<Value>) {
     this.client = client;
-    this.#records = records;
+    this.records = records;
   }
 
   counterKeyOf(key: string): string {
-    this.#readsCounters ??= readsDecimalText(this.#records.codec);
-    if (this.#readsCounters) return this.#records.keyOf(key);
+    this.#readsCounters ??= readsDecimalText(this.records.codec);
+    if (this.#readsCounters) return this.records.keyOf(key);
     const message =
-      `space "${this.#records.keyOf('')}": increment stores decimal text, which this codec does not read: ` +
+      `space "${this.records.keyOf('')}": increment stores decimal text, which this codec does not read: ` +
       'use update, or keep counters in a space with json()';
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
@@ -55,10 +55,10 @@ export class SpaceConversion<Value> {
     // Without this check, an undefined prefix would become the whole space.
     checkRange(range, call);
     const given: Readonly<Record<string, string | undefined>> = range;
-    const whole: Record<string, string> = 'key' in range ? {} : { prefix: this.#records.prefix };
+    const whole: Record<string, string> = 'key' in range ? {} : { prefix: this.records.prefix };
     for (const name of KEYS_OF_RANGE) {
       const key = given[name];
-      if (key !== undefined) whole[name] = this.#records.keyOf(key);
+      if (key !== undefined) whole[name] = this.records.keyOf(key);
     }
     return whole;
   }
@@ -71,14 +71,14 @@ export class SpaceConversion<Value> {
   testOf(test: SpaceTest<Value>): Test {
     if ('held' in test) return test;
     if ('range' in test) return { ...test, range: this.guardedRangeOf(test.range, 'txn') };
-    const key = this.#records.keyOf(test.key);
+    const key = this.records.keyOf(test.key);
     return 'value' in test
-      ? { ...test, key, value: this.#records.encode(test.key, test.value) }
+      ? { ...test, key, value: this.records.encode(test.key, test.value) }
       : { ...test, key };
   }
 
   operationOf(operation: SpaceOperation<Value>): TxnOperation {
-    const records = this.#records;
+    const records = this.records;
     if ('put' in operation) {
       const value = records.encode(operation.put, operation.value);
       return { ...operation, put: records.keyOf(operation.put), value };
@@ -104,7 +104,7 @@ export class SpaceConversion<Value> {
     if (typeof result !== 'object') return result;
     const { key, ...found } = result;
     if (key === undefined) return this.typed('get' in operation ? operation.get : '', found);
-    const moved = this.#records.relative(key);
+    const moved = this.records.relative(key);
     return { ...this.typed(moved, found), key: moved };
   }
 
@@ -112,7 +112,7 @@ export class SpaceConversion<Value> {
     key: string,
     found: Found,
   ): Typed<Found, Value> {
-    return { ...found, value: this.#records.decode(key, found.value) };
+    return { ...found, value: this.records.decode(key, found.value) };
   }
 }
 

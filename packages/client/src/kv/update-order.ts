@@ -51,6 +51,11 @@ export class UpdateOrder {
     this.#components = components;
   }
 
+  /** Whether an update of `key` has its turn, or waits for it. */
+  isTaken(key: Uint8Array): boolean {
+    return this.#lines.size > 0 && this.#lines.has(latin1(key));
+  }
+
   /** Resolves when it is the turn of this call, or when `signal` aborts. */
   async take(key: Uint8Array, signal: AbortSignal | undefined): Promise<UpdateTurn> {
     const name = latin1(key);

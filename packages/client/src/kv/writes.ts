@@ -87,6 +87,11 @@ export interface TxnAnswer<Result = TxnResult> extends Written {
   readonly results: readonly Result[];
 }
 
+export interface Committed {
+  readonly revision: number;
+  readonly failed: number | undefined;
+}
+
 const INCREMENT_OPTIONS: OptionNames<IncrementOptions> = { ttlMs: true, ...CALL_OPTIONS };
 const TOUCH_OPTIONS: OptionNames<TouchOptions> = { ttlMs: true, ...CALL_OPTIONS };
 const RANGE_WRITE_OPTIONS: OptionNames<RangeWriteOptions> = {
@@ -279,6 +284,24 @@ export class Writes {
     return transactions.send(content, { ...sending, ...calls.limits(options) }, readTxn);
   }
 
+  /** Sends the tests and changes of `transact`. `failed` is the place of a test that is not met. */
+  commit(
+    conditions: readonly Condition[],
+    whenMet: readonly Operation[],
+    limits: CallLimits,
+  ): Promise<Committed> {
+    if (Math.max(conditions.length, whenMet.length) > MAX_CALL_KEYS) {
+      const message = `one transaction reads at most ${MAX_CALL_KEYS} keys, and changes as many, including the entries of indexes: split it`;
+      throw new DleError('DLE_LIMIT', message);
+    }
+    checkSize(conditions, whenMet, NOTHING);
+    const content = { conditions, whenMet, otherwise: NOTHING };
+    if (whenMet.length > 0)
+      return this.#send('transaction', content, limits, 'required', readCommit);
+    const sending = { name: 'transaction', session: undefined, isIdempotent: true, ...limits };
+    return this.#components.transactions.send(content, sending, readCommit);
+  }
+
   /**
    * Sends a transaction that may wait in the cluster. It uses one of the session's slots for locks,
    * so that it holds up no other call of the session.
@@ -387,6 +410,11 @@ const readDeletedPart: ReadOutcome<number | undefined> = (outcome, revision, { c
 
 const readIncrement: ReadOutcome<Written & { value: number }> = (outcome, revision) =>
   writtenWith(revision, { value: Number(firstOf(outcome)) });
+
+const readCommit: ReadOutcome<Committed> = ({ failed }, revision) => ({
+  revision,
+  failed: failed?.place,
+});
 
 const readTxn: ReadOutcome<TxnAnswer> = ({ failed, results }, revision) => {
   if (results === undefined) {

@@ -3,6 +3,7 @@ import { describeDuration } from '../base/duration.js';
 import { areJobsTraced, traceJob } from '../base/tracing.js';
 import type { OperationsIn, Spaces } from '../kv/space-txn.js';
 import type { TxnOperation } from '../kv/txn.js';
+import type { TransactionWork, TransactOptions } from '../transact/transaction.js';
 import { fixedChanges } from './done-changes.js';
 
 /** The second argument of a job handler. */
@@ -27,6 +28,16 @@ export interface JobRun {
   readonly done: <All extends Spaces = []>(
     ...changes: OperationsIn<readonly TxnOperation[], All>
   ) => void;
+  /**
+   * Runs a transaction as `Client.transact` does, and marks the job as done in its commit. Call it
+   * last: the job stays done, whatever the handler does afterwards.
+   *
+   * @throws DleError `DLE_CLOSED`: the attempt is over, or the worker has lost the job
+   */
+  readonly transact: <Result>(
+    work: TransactionWork<Result>,
+    options?: TransactOptions,
+  ) => Promise<Result>;
 }
 
 /** The function that a worker calls for each job. */
@@ -34,11 +45,13 @@ export type JobHandler<Job> = (job: Job, run: JobRun) => unknown;
 
 /**
  * How an attempt has ended. `stopped` means that the worker has given the job back, or has lost it.
+ * `committed` means that a transaction of the handler has marked it as done.
  */
 export type AttemptOutcome =
   | { readonly type: 'done'; readonly changes: readonly TxnOperation[] }
   | { readonly type: 'failed'; readonly error: unknown }
-  | { readonly type: 'stopped' };
+  | { readonly type: 'stopped' }
+  | { readonly type: 'committed'; readonly lateError?: unknown };
 
 export interface Attempt {
   readonly queue: string;
@@ -47,6 +60,12 @@ export interface Attempt {
   readonly stalls: number;
   readonly timeoutMs: number | undefined;
   readonly controller: AbortController;
+  /** Runs a transaction that also marks the job as done, and stores `changes`. */
+  readonly commit: <Result>(
+    work: TransactionWork<Result>,
+    options: TransactOptions | undefined,
+    changes: readonly TxnOperation[],
+  ) => Promise<Result>;
 }
 
 /**
@@ -72,18 +91,26 @@ export function runAttempt(
   let outcome: AttemptOutcome;
   return traceJob({ queue, id, tries }, async () => {
     outcome = await callHandler(components, attempt, handler);
-    if (outcome.type === 'done') return outcome;
+    if (outcome.type === 'done' || outcome.type === 'committed') return outcome;
     throw outcome.type === 'failed' ? outcome.error : controller.signal.reason;
   }).catch(() => outcome);
 }
 
 async function callHandler(
   { clock, client }: AttemptComponents,
-  { id, tries, stalls, timeoutMs, controller }: Attempt,
+  { id, tries, stalls, timeoutMs, controller, commit }: Attempt,
   handler: (run: JobRun) => unknown,
 ): Promise<AttemptOutcome> {
   const changes: TxnOperation[] = [];
-  let [hasEnded, hasSignal] = [false, false];
+  let [hasEnded, hasSignal, isCommitted] = [false, false, false];
+  let committing: Promise<unknown> | undefined;
+  const checkOpen = (): void => {
+    if (isCommitted || committing !== undefined) {
+      const message = `job ${id}: run.transact ends the job, so call it once, and last`;
+      throw new DleError('DLE_CLOSED', message);
+    }
+    if (hasEnded || isCut()) throw lateDoneError(id, controller.signal);
+  };
   const run: JobRun = {
     id,
     tries,
@@ -93,8 +120,20 @@ async function callHandler(
       return controller.signal;
     },
     done: (...more) => {
-      if (hasEnded || isCut()) throw lateDoneError(id, controller.signal);
+      checkOpen();
       changes.push(...fixedChanges(client, more as readonly TxnOperation[]));
+    },
+    transact: async (work, options) => {
+      checkOpen();
+      const committed = commit(work, options, changes);
+      committing = committed;
+      try {
+        const result = await committed;
+        isCommitted = true;
+        return result;
+      } finally {
+        committing = undefined;
+      }
     },
   };
   // A handler that has read the signal may return because of the abort, with its work half done.
@@ -103,8 +142,12 @@ async function callHandler(
   const limit = timeoutMs === undefined ? undefined : new TimeLimit(clock, timeoutMs, controller);
   try {
     await (limit === undefined ? handler(run) : Promise.race([handler(run), limit.over]));
+    // A transaction that the handler has not awaited decides the job all the same.
+    if (committing !== undefined) await committing;
+    if (isCommitted) return { type: 'committed' };
     if (!isCut()) return { type: 'done', changes };
   } catch (error) {
+    if (isCommitted) return { type: 'committed', lateError: error };
     if (!controller.signal.aborted) return { type: 'failed', error };
   } finally {
     hasEnded = true;

@@ -4,11 +4,13 @@ import type { KeyEntry, QueueCounts } from '@dle/protocol';
 import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Warn } from '../base/logging.js';
 import type { RetryComponents } from '../base/retry.js';
+import type { Requirement } from '../kv/transactor.js';
 import { QueueOperation, type Txn } from '../kv/txn.js';
 import type { TxnAnswer, TxnOptions } from '../kv/writes.js';
 import type { KvCalls } from '../kv-calls.js';
 import type { Session } from '../sessions/session.js';
 import type { SessionOptions } from '../sessions/sessions.js';
+import type { TransactionWork, TransactOptions } from '../transact/transaction.js';
 import { JobGate } from './job-gate.js';
 
 export interface QueuesComponents {
@@ -22,6 +24,12 @@ export interface QueuesComponents {
   readonly openSession: (options: SessionOptions) => Promise<Session>;
   /** Runs a transaction in `session`, and not in the client's own one. */
   readonly txnIn: (session: Session, txn: Txn, options: TxnOptions) => Promise<TxnAnswer>;
+  /** Runs a transaction that commits only together with `required`. */
+  readonly transact: <Result>(
+    work: TransactionWork<Result>,
+    options: TransactOptions | undefined,
+    required: Requirement,
+  ) => Promise<Result>;
   readonly runtime: RetryComponents & {
     readonly clock: Clock;
     readonly random: Random;

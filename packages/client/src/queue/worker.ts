@@ -15,10 +15,11 @@ import {
 import { inThisContext } from '../base/context.js';
 import { describeDuration, NO_TIMEOUT_MS } from '../base/duration.js';
 import { BACKOFFS, backOff, retry } from '../base/retry.js';
-import type { Txn, TxnOperation } from '../kv/txn.js';
+import type { Requirement } from '../kv/transactor.js';
+import { operationOf, type Txn, type TxnOperation } from '../kv/txn.js';
 import type { TxnAnswer } from '../kv/writes.js';
 import type { Session } from '../sessions/session.js';
-import { type JobHandler, type JobRun, runAttempt } from './attempt.js';
+import { type Attempt, type JobHandler, type JobRun, runAttempt } from './attempt.js';
 import { refusalOfChanges } from './done-changes.js';
 import { afterError } from './job-changes.js';
 import { describeError, retryAskedBy } from './job-errors.js';
@@ -392,11 +393,17 @@ export class Worker<Job> implements AsyncDisposable {
     const { client, decode, handler, keys, runtime } = this.#components;
     const { id, record, controller } = taken;
     const { tries = 0, stalls = 0, timeoutMs = this.#options.jobTimeoutMs } = record;
+    const commit: Attempt['commit'] = (work, options, changes) =>
+      this.#components.transact(work, options, this.#completion(taken, changes));
     let outcome = await runAttempt(
       { clock: runtime.clock, client },
-      { queue: keys.name, id, tries, stalls, timeoutMs, controller },
+      { queue: keys.name, id, tries, stalls, timeoutMs, controller, commit },
       (run: JobRun) => handler(decode(id, record.job), run),
     );
+    if (outcome.type === 'committed') {
+      if ('lateError' in outcome) void this.#report(outcome.lateError, id);
+      return undefined;
+    }
     if (outcome.type === 'done') {
       try {
         // The operation on the id comes first. If it frees the id, the handler's changes can add a
@@ -457,6 +464,21 @@ export class Worker<Job> implements AsyncDisposable {
     }
     this.#reportLoss(taken.id);
     return undefined;
+  }
+
+  /** Returns what a transaction of the handler needs to mark the job as done. */
+  #completion(
+    { id, key: text, revision, record }: Taken,
+    changes: readonly TxnOperation[],
+  ): Requirement {
+    const key = Buffer.from(text);
+    const all = [{ del: key }, ...this.#keepId(record), ...changes];
+    const message = `job ${id}: nothing is stored, because the job was removed, or this worker has lost it`;
+    return {
+      condition: { type: 'revision', key, revision: revision! },
+      operations: all.map((change) => operationOf(change, () => 'unlimited')),
+      error: () => new DleError('DLE_CLOSED', message),
+    };
   }
 
   #keepId({ id }: JobRecord): readonly TxnOperation[] {

@@ -257,9 +257,9 @@ export class Locks {
   }
 
   /**
-   * Releases the lock, and notes whether it may have been lost before. After a pause of the process,
-   * no timer has ended the session yet. Then the clock decides, or the answer to the release if the
-   * session does not count that pause.
+   * Releases the lock, and notes whether it may have been lost before. After a pause of the
+   * process, no timer has ended the session yet. Then the clock decides, or the answer to the
+   * release if the session does not count that pause.
    */
   async #release(
     lock: Lock,

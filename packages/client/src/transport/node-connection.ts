@@ -202,8 +202,9 @@ export class NodeConnection {
   }
 
   /**
-   * For how long one attempt to connect or to ask after the other has been refused, in milliseconds.
-   * A node that is only silent refuses nothing, and a pause of this process begins a new row.
+   * For how long one attempt to connect or to ask after the other has been refused, in
+   * milliseconds. A node that is only silent refuses nothing, and a pause of this process begins a
+   * new row.
    */
   refusedMs(now: number): number {
     return now - this.#refusedAt > ATTEMPT_GAP_MS ? 0 : now - this.#refusedSince;

@@ -384,7 +384,8 @@ export interface CoreOptions {
   /**
    * Maximum duration of a write to the own log. A leader steps down if a write takes longer, and
    * other nodes do not campaign. A `RaftNode` also steps down if a read of the log holds up all
-   * commits for this long. The only voter does neither. At least a heartbeat interval. Default 2,000.
+   * commits for this long. The only voter does neither. At least a heartbeat interval. Default
+   * 2,000.
    */
   readonly diskTimeoutMs: number;
 }

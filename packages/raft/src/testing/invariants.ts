@@ -135,8 +135,8 @@ export class Invariants {
   }
 
   /**
-   * Checks that a leader with a hanging disk steps down, if another node could take over. The oldest
-   * unflushed write is at least as old as `busySince`.
+   * Checks that a leader with a hanging disk steps down, if another node could take over. The
+   * oldest unflushed write is at least as old as `busySince`.
    */
   #checkDisk(node: TestNode, known: NodeRecord, event: Event): void {
     if (event.type === 'flushed' || known.isIdle) known.busySince = event.now;
