@@ -140,6 +140,7 @@ async function runWorkload(
   const workloads = new Map<string, (seed: number) => Promise<unknown>>([
     ['queue', (await import('./workloads/queue-run.js')).runQueue],
     ['replicate', (await import('./workloads/replicate-run.js')).runReplicate],
+    ['tables', (await import('./workloads/tables-run.js')).runTables],
     ['expiry', (await import('./workloads/expiry-run.js')).runExpiry],
     ['recovery', (await import('./workloads/recovery-run.js')).runRecovery],
     ['poison', (await import('./workloads/poison-run.js')).runPoison],
