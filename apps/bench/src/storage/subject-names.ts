@@ -4,10 +4,14 @@ export type Product = 'dle' | 'lmdb' | 'level' | 'sqlite';
 /** The databases of a web backend, which have expiry and serve several processes. */
 export type Backend = `${'dle' | 'deno' | 'sqlite'}-backend`;
 
+/** The databases that have tables with indexes. */
+export type Tables = `${'dle' | 'sqlite'}-tables`;
+
 /** The programs of the subjects. */
 export type SubjectKind =
   | `${Product}-application`
   | Backend
+  | Tables
   | 'ClassicLevel'
   | 'DleLevel'
   | 'compared-cluster'
@@ -36,7 +40,7 @@ interface SubjectPlan {
 }
 
 export type SubjectName =
-  Exclude<SubjectKind, `compared-${string}`> | `${Backend}-guest` | 'dle-without-addon';
+  Exclude<SubjectKind, `compared-${string}`> | `${Backend | Tables}-guest` | 'dle-without-addon';
 
 /** `node:sqlite` warns that it is experimental. */
 const QUIET = { NODE_NO_WARNINGS: '1' };
@@ -57,6 +61,10 @@ export const SUBJECTS: Readonly<Record<SubjectName, SubjectPlan>> = {
   'dle-backend-guest': { kind: 'dle-backend', host: 'dle-backend' },
   'deno-backend-guest': { kind: 'deno-backend', host: 'deno-backend' },
   'sqlite-backend-guest': { kind: 'sqlite-backend', host: 'sqlite-backend', env: QUIET },
+  'dle-tables': { kind: 'dle-tables' },
+  'sqlite-tables': { kind: 'sqlite-tables', env: QUIET },
+  'dle-tables-guest': { kind: 'dle-tables', host: 'dle-tables' },
+  'sqlite-tables-guest': { kind: 'sqlite-tables', host: 'sqlite-tables', env: QUIET },
   DleLevel: { kind: 'DleLevel' },
   ClassicLevel: { kind: 'ClassicLevel' },
   dle: { kind: 'dle' },

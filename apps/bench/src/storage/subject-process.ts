@@ -23,6 +23,9 @@ async function load(kind: SubjectKind, options: SubjectOptions): Promise<Subject
     case 'deno-backend':
     case 'sqlite-backend':
       return (await import('./backend-subject.js')).backendSubject(options, kind);
+    case 'dle-tables':
+    case 'sqlite-tables':
+      return (await import('./tables-subject.js')).tablesSubject(options, kind);
     case 'DleLevel':
     case 'ClassicLevel':
       return (await import('./level-calls-subject.js')).levelCallsSubject(options, kind);

@@ -12,6 +12,7 @@ import {
   READ_VIEW,
   WITHOUT_ADDON,
 } from './read-workloads.js';
+import { TABLES } from './tables-workload.js';
 import { COMPACTING, MANY_SEGMENTS, ORDERED_BATCHES, OVERWRITING } from './upkeep-workloads.js';
 import type { WorkloadPlan } from './workload-plan.js';
 import { BATCHES, MIXED, PUTS_IN_FLIGHT, SINGLE_PUT } from './write-workloads.js';
@@ -31,6 +32,7 @@ export type WorkloadName =
   | 'application'
   | 'application-level'
   | 'backend'
+  | 'tables'
   | 'batches'
   | 'single-put'
   | 'puts-in-flight'
@@ -61,6 +63,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   application: APPLICATION,
   'application-level': APPLICATION_LEVEL,
   backend: BACKEND,
+  tables: TABLES,
   batches: BATCHES,
   'single-put': SINGLE_PUT,
   'puts-in-flight': PUTS_IN_FLIGHT,
