@@ -9,6 +9,8 @@ allowBuilds:
   # The benchmark's peers bring prebuilt binaries in their packages.
   lmdb: false
   classic-level: false
+  # Keyv's suite for stores depends on it, and does not load it.
+  sqlite3: false
   # Its script only warns about versions.
   protobufjs: false
   # These work without their scripts, which only make them start faster.

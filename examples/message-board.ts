@@ -1,23 +1,22 @@
-// A message board with a unique index, sessions, paging, a live feed and a job queue. Any number of
+// A message board with tables, sessions, paging, a live feed and a job queue. Any number of
 // processes can serve one directory. With DB=dle://host:port,… the same code runs on a cluster.
 //
 //   node message-board.ts
 import { randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { isDleError, json, open, utf8 } from 'dle';
+import { isDleError, json, open, type Transaction, typed, utf8 } from 'dle';
 import Fastify, { type FastifyRequest } from 'fastify';
 
 type User = { name: string; mail: string };
-type Post = { author: string; text: string };
+type Post = { id: number; author: string; text: string };
 
 const SESSION = { ttlMs: Number(process.env.SESSION_MS ?? 3_600_000) };
-const PAGE = 20;
 
 const db = await open(process.env.DB ?? './data/board');
-const users = db.space('user/', json<User>());
-const userByMail = db.space('mail/', utf8);
+const users = await db.table('users', { schema: typed<User>(), key: ['mail'] });
+const posts = await db.table('posts', { schema: typed<Post>(), key: ['id'] });
 const sessions = db.space('session/', utf8);
-const posts = db.space('post/', json<Post>());
+const counters = db.space('count/', json<number>());
 const welcomes = db.queue('welcomes', json<User>());
 
 const app = Fastify({ logger: { level: 'warn' } });
@@ -30,18 +29,16 @@ app.post<{ Body: User }>(
   { schema: body({ name: text, mail: { ...text, format: 'email' } }) },
   async (request, reply) => {
     const user = { name: request.body.name, mail: request.body.mail.toLowerCase() };
-    const [id, token] = [randomUUID(), randomUUID()];
-    // All four writes happen, or none. Of two requests with one address, only one succeeds.
-    const { succeeded } = await db.txn({
-      if: [{ space: userByMail, key: user.mail, absent: true }],
-      do: [
-        { space: users, put: id, value: user },
-        { space: userByMail, put: user.mail, value: id },
-        { space: sessions, put: token, value: id, ...SESSION },
-        welcomes.adding(user),
-      ],
+    const token = randomUUID();
+    // All three writes happen, or none. Of two requests with one address, only one succeeds.
+    const isNew = await db.transact(async (tx) => {
+      if (await tx.get(users, user.mail)) return false;
+      tx.insert(users, user);
+      tx.put(sessions, token, user.mail, SESSION);
+      tx.add(welcomes, user);
+      return true;
     });
-    if (!succeeded) return reply.code(409).send({ message: `${user.mail} is taken` });
+    if (!isNew) return reply.code(409).send({ message: `${user.mail} is taken` });
     return reply.code(201).send({ token });
   },
 );
@@ -49,47 +46,34 @@ app.post<{ Body: User }>(
 /** Returns the user of a request. A session expires when it has not been used for a while. */
 async function userOf({ headers }: FastifyRequest): Promise<User | undefined> {
   const token = /^Bearer ([\w-]{36})$/.exec(headers.authorization ?? '')?.[1];
-  const id = token && (await sessions.get(token));
-  if (!id) return undefined;
+  const mail = token && (await sessions.get(token));
+  if (!mail) return undefined;
   await sessions.touch(token, SESSION);
-  return users.get(id);
+  return users.get(mail);
 }
 
-app.post<{ Body: { text: string } }>(
-  '/posts',
-  { schema: body({ text }) },
-  async (request, reply) => {
-    const user = await userOf(request);
-    if (!user) return reply.code(401).send({ message: 'no such session' });
-    // `append` makes a key from the revision, so the posts sort by time.
-    await posts.txn({
-      do: [{ append: '', value: { author: user.name, text: request.body.text } }],
-    });
-    return reply.code(201).send({});
-  },
-);
+const post = (author: string, text: string) => async (tx: Transaction) =>
+  tx.insert(posts, { id: await tx.update(counters, 'posts', (id = 0) => id + 1), author, text });
+
+app.post<{ Body: Post }>('/posts', { schema: body({ text }) }, async (request, reply) => {
+  const user = await userOf(request);
+  if (!user) return reply.code(401).send({ message: 'no such session' });
+  return reply.code(201).send(await db.transact(post(user.name, request.body.text)));
+});
 
 // The newest posts first. For the next page, pass the id of the last post as `before`.
-app.get<{ Querystring: { before?: string } }>(
+app.get<{ Querystring: { before?: number } }>(
   '/posts',
-  { schema: { querystring: object({ before: text }) } },
-  async ({ query: { before } }) => {
-    const page = [];
-    for await (const post of posts.range({ lt: before }, { reverse: true, limit: PAGE })) {
-      page.push({ id: post.key, ...post.value });
-    }
-    return page;
-  },
+  { schema: { querystring: object({ before: { type: 'integer' } }) } },
+  async ({ query }) => (await posts.page([], { lt: query.before, reverse: true, limit: 20 })).items,
 );
 
 // Server-sent events. A browser that reconnects sends the last id, and so misses no post.
 async function* feed(after: number, signal: AbortSignal): AsyncGenerator<string> {
   yield `id: ${after}\n\n`;
   try {
-    for await (const { revision, changes } of posts.watch({}, { after, signal })) {
-      const added = changes.flatMap((one) =>
-        one.type === 'put' ? [{ id: one.key, ...one.value }] : [],
-      );
+    for await (const { revision, changes } of posts.watch([], { after, signal })) {
+      const added = changes.flatMap(({ value }) => value ?? []);
       yield `id: ${revision}\ndata: ${JSON.stringify(added)}\n\n`;
     }
   } catch (error) {
@@ -114,16 +98,16 @@ app.get<{ Headers: { 'last-event-id'?: number } }>(
     const end = new AbortController();
     feeds.add(end);
     reply.raw.on('close', () => feeds.delete(end) && end.abort());
-    const after = headers['last-event-id'] ?? (await posts.entry('')).asOf;
+    const after = headers['last-event-id'] ?? (await counters.entry('posts')).asOf;
     reply.type('text/event-stream').header('connection', 'close');
     return Readable.from(feed(after, end.signal));
   },
 );
 
-// Each process works on the queue. A job may run twice, but what it passes to `done` happens once.
-await welcomes.work(async ({ name, mail }, { done }) => {
+// Each process works on the queue. A job may run twice, but its transaction commits once.
+await welcomes.work(async ({ name, mail }, run) => {
   console.log(`sending a mail to ${mail}`);
-  done({ space: posts, append: '', value: { author: 'board', text: `Welcome, ${name}!` } });
+  await run.transact(post('board', `Welcome, ${name}!`));
 });
 
 const stopped = new Promise((resolve) => process.on('SIGINT', resolve).on('SIGTERM', resolve));

@@ -215,3 +215,13 @@ it('feature flags: a rollout only adds users, and outlasts the cluster', async (
   await run.prints(/\[ada,bob,fay,gus\]/, length);
   await run.stop('SIGTERM');
 });
+
+it.for([
+  ['keyv.ts', /minute: undefined/, /minute: \d{4}-/],
+  ['better-auth.ts', /signed in: Ada/, /already exists.*signed in: Ada/s],
+] as const)('%s finds what its last run has stored', async ([name, ...outputs], test) => {
+  for (const output of outputs) {
+    const run = start(test, name);
+    expect([await run.ended, run.output]).toEqual([0, expect.stringMatching(output)]);
+  }
+});

@@ -13,7 +13,7 @@ const PRIMARY = join(import.meta.dirname, 'support/two-workers.mjs');
 const PATIENCE = { timeout: 60_000, interval: 50 };
 
 interface Post {
-  readonly id: string;
+  readonly id: number;
   readonly author: string;
   readonly text: string;
 }
