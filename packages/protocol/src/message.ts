@@ -45,6 +45,7 @@ export const UNKNOWN_OP = 'unknown op: ';
 /** These texts do the same for a transaction with an unknown condition or operation. */
 export const UNKNOWN_CONDITION = 'unknown condition';
 export const UNKNOWN_OPERATION = 'unknown operation';
+export const UNKNOWN_LIFETIME = 'unknown lifetime';
 
 /** Returns the address of the leader, if the answer names it. */
 export function readHint(fields: FieldReader): string | undefined {

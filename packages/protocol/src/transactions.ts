@@ -7,6 +7,7 @@ import {
   type Envelope,
   type Forwardable,
   UNKNOWN_CONDITION,
+  UNKNOWN_LIFETIME,
   UNKNOWN_OPERATION,
 } from './message.js';
 import type { Ordered } from './order.js';
@@ -420,6 +421,6 @@ function readLifetime(reader: ByteReader): Lifetime {
   if (kind === TTL_LIFETIME) return readTtl(reader);
   if (kind === SHARED_LIFETIME) return { as: readKey(reader) };
   const lifetime = LIFETIMES[kind];
-  if (lifetime === undefined) throw reader.invalid('unknown lifetime');
+  if (lifetime === undefined) throw reader.invalid(UNKNOWN_LIFETIME);
   return lifetime;
 }

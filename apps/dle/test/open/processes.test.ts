@@ -230,12 +230,12 @@ it('a holder that blocks for longer than its session lives loses no write and no
   const holder = await Program.start(
     newDirectory(),
     `const session = await db.session({ ttlMs: 5_000 });
-    await db.withLock('l', { session }, async () => {
+    await db.withLock('l', async () => {
       const put = db.put('key', 'value');
       await new Promise(setImmediate);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6_000);
       await put;
-    });
+    }, { session });
     console.log('term ' + (await db.status()).term);`,
   );
   await holder.says('term 1');

@@ -70,7 +70,7 @@ export class TableKeys {
   /** Returns the encoded key of a record. @throws DleError `DLE_INVALID_ARGUMENT` */
   keyIn(record: Fields, fields: readonly string[]): string {
     let text = '';
-    for (const name of fields) text += this.#partIn(record, name, 'the key');
+    for (const name of fields) text += this.#partIn(record, name, undefined);
     return text;
   }
 
@@ -83,7 +83,7 @@ export class TableKeys {
     let text = this.entries(index.name);
     for (const name of index.fields) {
       if (!Object.hasOwn(record, name) || record[name] === undefined) return undefined;
-      text += this.#partIn(record, name, index.name);
+      text += this.#partIn(record, name, index);
     }
     if (isExclusive(record, index)) return text;
     for (const name of key) if (!index.fields.includes(name)) text += encodePart(record[name]);
@@ -104,11 +104,11 @@ export class TableKeys {
     }
   }
 
-  #partIn(record: Fields, name: string, owner: string): string {
-    const value = record[name];
-    return (
-      encodePart(value) ?? refuse(value, `table "${this.name}": the field "${name}" of ${owner}`)
-    );
+  #partIn(record: Fields, name: string, index: IndexDefinition | undefined): string {
+    const part = encodePart(record[name]);
+    if (part !== undefined) return part;
+    const owner = index === undefined ? 'the key' : `the index "${index.name}"`;
+    return refuse(record[name], `table "${this.name}": the field "${name}" of ${owner}`);
   }
 }
 

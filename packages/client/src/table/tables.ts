@@ -100,10 +100,14 @@ export async function* tableNames({
   }
 }
 
-/** @throws DleError `DLE_UNSUPPORTED` */
+/**
+ * In a directory, only the release of the holder counts, and an older one refuses what it lacks.
+ *
+ * @throws DleError `DLE_UNSUPPORTED`
+ */
 function checkVersion({ calls }: TableComponents): void {
   const { version = TABLES_VERSION } = calls.components.pool.expectedCluster;
-  if (version >= TABLES_VERSION || calls.components.local?.isHere === true) return;
+  if (version >= TABLES_VERSION || calls.components.local !== undefined) return;
   const message = `tables need the cluster version ${TABLES_VERSION}: upgrade all nodes, and finish the upgrade with "dle upgrade"`;
   throw new DleError('DLE_UNSUPPORTED', message);
 }

@@ -3,6 +3,7 @@ import {
   UNKNOWN_ACTION,
   UNKNOWN_CONDITION,
   UNKNOWN_FIELD,
+  UNKNOWN_LIFETIME,
   UNKNOWN_OP,
   UNKNOWN_OPERATION,
 } from '@dle/protocol/internal';
@@ -21,7 +22,14 @@ interface FailedCall {
 
 /** Whether the node runs an earlier release that does not know the request or a part of it. */
 export function isUnknownRequest(error: DleError): boolean {
-  const texts = [UNKNOWN_OP, UNKNOWN_CONDITION, UNKNOWN_OPERATION, UNKNOWN_ACTION, UNKNOWN_FIELD];
+  const texts = [
+    UNKNOWN_OP,
+    UNKNOWN_CONDITION,
+    UNKNOWN_OPERATION,
+    UNKNOWN_LIFETIME,
+    UNKNOWN_ACTION,
+    UNKNOWN_FIELD,
+  ];
   return (
     hasCode(error, 'DLE_INVALID_ARGUMENT') && texts.some((text) => error.message.includes(text))
   );
