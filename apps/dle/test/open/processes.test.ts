@@ -230,15 +230,16 @@ it('a holder that blocks for longer than its session lives loses no write and no
   const holder = await Program.start(
     newDirectory(),
     `const session = await db.session({ ttlMs: 5_000 });
+    const { term } = await db.status();
     await db.withLock('l', async () => {
       const put = db.put('key', 'value');
       await new Promise(setImmediate);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6_000);
       await put;
     }, { session });
-    console.log('term ' + (await db.status()).term);`,
+    console.log('elections: ' + ((await db.status()).term - term));`,
   );
-  await holder.says('term 1');
+  await holder.says('elections: 0');
 });
 
 it('a stopped process that is not the holder loses its lock, as in a cluster', async () => {

@@ -1,4 +1,5 @@
 import { DleError, type DleErrorCode } from '@dle/common';
+import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import {
   UNKNOWN_ACTION,
   UNKNOWN_CONDITION,
@@ -36,8 +37,10 @@ export function isUnknownRequest(error: DleError): boolean {
 }
 
 export function unsupportedError({ address }: NodeConnection, cause?: DleError): DleError {
+  const node =
+    address === DIRECTORY_ADDRESS ? 'the holder of the directory' : `the node at ${address}`;
   const message =
-    `the node at ${address} runs an earlier release, which does not support this: ` +
+    `${node} runs an earlier release, which does not support this: ` +
     "'dle upgrade' shows which nodes to upgrade";
   return new DleError('DLE_UNSUPPORTED', message, { cause });
 }
