@@ -436,8 +436,9 @@ export class ClusterMember {
     this.#isConfigurationPending = configuration.index > commit;
     const { voters, outgoing } = configuration.configuration;
     if (this.#isConfigurationPending || outgoing !== undefined) return;
-    const { members = [] } = membershipOf(configuration.configuration) ?? {};
-    this.identity.updateMembers(voters, members);
+    const membership = membershipOf(configuration.configuration);
+    this.identity.updateMembers(voters, membership?.members ?? []);
+    if (membership !== undefined) this.identity.updateSettings(membership);
   }
 
   /** Leaves the cluster if this node's own log says that it has been removed. */

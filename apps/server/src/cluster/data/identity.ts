@@ -3,7 +3,7 @@ import { type Clock, DleError, type Logger } from '@dle/common';
 import { sleep } from '@dle/common/internal';
 import type { Vfs } from '@dle/storage/internal';
 import { isMemberList, type Member } from '../../base/shared/member.js';
-import { isIdList } from '../../state/records/membership.js';
+import { isIdList, isTextList, type Membership } from '../../state/records/membership.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 
 /**
@@ -39,6 +39,13 @@ export interface Identity {
   readonly addresses: readonly string[];
   /** The members in that configuration. The file may lack them. */
   readonly members?: readonly Member[];
+  /**
+   * As in that configuration. A node without other members has no other copy of them if the entry
+   * is damaged. The file may lack them.
+   */
+  readonly level?: number;
+  readonly wantsTokens?: boolean;
+  readonly adminHashes?: readonly string[];
   /**
    * Id of the newest log segment, or 0 if unknown. The log must have a segment with this id or a
    * higher one. If all files of the log are missing, only this shows that there was a log.
@@ -124,7 +131,14 @@ export class IdentityKeeper {
   }
 
   updateMembers(voters: readonly number[], members: readonly Member[]): void {
-    const change = { voters, members, addresses: members.map(({ address }) => address) };
+    this.#updateIfChanged({ voters, members, addresses: members.map(({ address }) => address) });
+  }
+
+  updateSettings({ level, wantsTokens = false, adminHashes = [] }: Membership): void {
+    this.#updateIfChanged({ level, wantsTokens, adminHashes });
+  }
+
+  #updateIfChanged(change: Partial<Identity>): void {
     const known = this.#identity;
     if (!isDeepStrictEqual({ ...known, ...change }, known)) this.#update(change);
   }
@@ -230,7 +244,8 @@ function parse(record: Readonly<Record<string, unknown>>): Identity {
     Array.isArray(addresses) &&
     addresses.every((address) => typeof address === 'string') &&
     Number.isSafeInteger(lastSegment) &&
-    (members === undefined || isMemberList(members));
+    (members === undefined || isMemberList(members)) &&
+    isTextList(record.adminHashes ?? []);
   if (isValid) return record as unknown as Identity;
   throw new DleError(
     'DLE_FORMAT',
