@@ -19,7 +19,7 @@ it('a leader whose disk stays full gives up leadership, says why, and catches up
   for (let key = 0; key < 20; key++) await client.put(`key ${key}`, value, { timeoutMs: 20_000 });
   expect(await cluster.leader()).not.toBe(full);
   const { reason, role } = cluster.node(full).status();
-  expect([role, reason]).toEqual(['follower', expect.stringContaining('ENOSPC')]);
+  expect([role, reason]).toEqual(['follower', expect.stringContaining('its disk is full')]);
   vfs.capacityBytes = Number.POSITIVE_INFINITY;
   await cluster.converged();
   await world.until(

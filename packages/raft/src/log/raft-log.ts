@@ -252,7 +252,7 @@ export class RaftLog implements LogPort<LogProposal> {
       continued: [],
     };
     for (const index of this.#log.opaqueIndexes()) {
-      if (index <= base) continue;
+      if (index <= base || this.#log.entries.onlyBeginsTerm(index)) continue;
       const { configurations, continued } = new LogBatch(await this.#log.read(index, index));
       marks.configurations.push(...configurations);
       marks.continued.push(...continued);

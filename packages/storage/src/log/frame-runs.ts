@@ -3,7 +3,7 @@ import { STORE_LIMITS } from '../shared/limits.js';
 import type { ChunkReader } from './chunk-reader.js';
 import { EntryBatch } from './entry-batch.js';
 import { FRAME_HEADER_BYTES, type ReadFrameHeader, readFrameHeader } from './frame.js';
-import { holdsLocalState } from './local-state.js';
+import { holdsLocalState, LocalState } from './local-state.js';
 import { RECEIVED } from './record.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 import {
@@ -17,13 +17,15 @@ import {
 /** The frames of one run take at most this many bytes. */
 const RUN_BYTES = 64 * 1024;
 
-/** Consecutive valid frames that only append entries. */
+/** Consecutive valid frames that replace no entry. */
 export interface FrameRun {
   readonly headers: readonly ReadFrameHeader[];
   /** The entries of all frames. */
   readonly entries: EntryBatch;
   /** The last index of the log after each frame. */
   readonly lastIndexes: readonly number[];
+  /** What its frames of local state have set. */
+  readonly localState: LocalState;
 }
 
 export interface RunVisitor {
@@ -69,7 +71,7 @@ export async function scanInRuns(
   return scan;
 }
 
-/** Returns the first frames in `bytes` that only append entries. Their records are unverified. */
+/** Returns the first frames in `bytes` that replace no entry. Their records are unverified. */
 function framesIn(
   bytes: Uint8Array,
   { id, path }: Segment,
@@ -83,9 +85,8 @@ function framesIn(
     const header = readFrameHeader(bytes, at, place);
     if (header === undefined || !continues(header, last.sequence, last.checksum)) break;
     at += FRAME_HEADER_BYTES + header.length;
-    if (at > bytes.length || header.clean || header.replacesFrom !== 0) break;
+    if (at > bytes.length || header.replacesFrom !== 0) break;
     const own = new Uint8Array(bytes.buffer, bytes.byteOffset + at - header.length, header.length);
-    if (own.length > 0 && holdsLocalState(own)) break;
     headers.push(header);
     records.push(own);
     last = header;
@@ -93,25 +94,29 @@ function framesIn(
   return { headers, records };
 }
 
-/** Returns undefined unless each frame consists of whole, valid entries. */
+/** Returns undefined unless each frame consists of whole, valid entries, or of local state. */
 function runOf(
   headers: readonly ReadFrameHeader[],
   records: readonly Uint8Array[],
 ): FrameRun | undefined {
   let entries: EntryBatch;
+  const localState = new LocalState();
+  const isLocal = records.map((own) => own.length > 0 && holdsLocalState(own));
   try {
-    entries = EntryBatch.decode(concatBytes(records), RECEIVED, STORE_LIMITS);
+    for (const own of records.filter((_, at) => isLocal[at])) localState.recover(own, RECEIVED);
+    const appended = records.filter((_, at) => !isLocal[at]);
+    entries = EntryBatch.decode(concatBytes(appended), RECEIVED, STORE_LIMITS);
   } catch {
     // `scanSegment` finds the same fault, and knows its position.
     return undefined;
   }
   const lastIndexes: number[] = [];
   let [next, end] = [entries.firstIndex, 0];
-  for (const { length } of headers) {
-    end += length;
+  for (let at = 0; at < headers.length; at++) {
+    if (!isLocal[at]) end += headers[at]!.length;
     while (entries.offsetAt(next) < end) next++;
     if (entries.offsetAt(next) !== end) return undefined;
     lastIndexes.push(next - 1);
   }
-  return { headers, entries, lastIndexes };
+  return { headers, entries, lastIndexes, localState };
 }

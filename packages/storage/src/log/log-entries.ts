@@ -4,9 +4,12 @@ import { DeadExtents } from './dead-extents.js';
 import { EntryBatch } from './entry-batch.js';
 import { EntryTable } from './entry-table.js';
 import { LogReader, type RecordPlace } from './log-reader.js';
-import { RecordView } from './record.js';
+import { RecordView, recordBytes } from './record.js';
 import type { SegmentFiles } from './segment-files.js';
 import { TailCache, withoutWaste } from './tail-cache.js';
+
+const NOOP_BYTES = recordBytes('noop'.length, 0);
+const MANY_RUNS = 32;
 
 /** A part of a segment. */
 export interface Span {
@@ -46,6 +49,25 @@ export class LogEntries {
 
   get opaqueIndexes(): readonly number[] {
     return this.#table.opaqueIndexes;
+  }
+
+  /**
+   * Whether the opaque entry at `index` is the empty one with which a leader begins its term. Each
+   * start of a single node adds one, so no start reads them.
+   */
+  onlyBeginsTerm(index: number): boolean {
+    return this.bytesAt(index) === NOOP_BYTES && this.termAt(index) > this.termAt(index - 1);
+  }
+
+  /**
+   * Whether many short runs of a node have written `segment`. Each leaves a few small frames, which
+   * take far longer to read than their size suggests.
+   */
+  isOfManyRuns(segment: number): boolean {
+    const { opaqueIndexes, firstIndex } = this;
+    const isRun = (index: number): boolean =>
+      index >= firstIndex && this.segmentAt(index) === segment && this.onlyBeginsTerm(index);
+    return opaqueIndexes.length >= MANY_RUNS && opaqueIndexes.filter(isRun).length >= MANY_RUNS;
   }
 
   termAt(index: number): number {

@@ -23,6 +23,9 @@ import { SegmentFiles } from './segment-files.js';
 import type { ChainEnd, ScannedFrame } from './segment-scan.js';
 import { type SegmentAccounts, SpaceBehind } from './segment-space.js';
 
+/** The size of a segment that many short runs of a node are likely to write. */
+const SHORT_RUNS_BYTES = 128 * 1024;
+
 /** The last frame of a log, and the position after it. */
 export interface LogEnd extends ChainEnd {
   readonly segment: number;
@@ -108,6 +111,10 @@ export class Log {
     const { vfs, clock } = components;
     const { directory, segmentSize = DEFAULT_SEGMENT_BYTES } = options;
     const { nextSegmentBytes = () => segmentSize, idleFlushMs = DEFAULT_IDLE_FLUSH_MS } = options;
+    // Each start reads the last segment. So one that is slow to read ends with its allocated space,
+    // and the next one is small.
+    const isSlow = entries.isOfManyRuns(recovered.lastSegment);
+    const followsSlow = (): boolean => isSlow && this.lastSegment === recovered.lastSegment;
     this.entries = entries;
     this.storeId = storeId;
     this.#clock = clock;
@@ -123,7 +130,8 @@ export class Log {
         ...recovered,
         storeId,
         directory,
-        nextSegmentBytes,
+        nextSegmentBytes: () =>
+          followsSlow() ? Math.min(SHORT_RUNS_BYTES, nextSegmentBytes()) : nextSegmentBytes(),
         mark,
         checkInPlace: () => parts.lock.checkInPlace(),
         hasMilestone: options.hasMilestone === true,
@@ -139,7 +147,8 @@ export class Log {
     const { resume, sequence, checksum, lastSegment, tail } = recovered;
     this.#followedEnd = { sequence, checksum, segment: lastSegment, offset: tail };
     if (resume !== undefined) {
-      const segment = Segment.reopen(vfs, directory, resume.segment, nextSegmentBytes());
+      const capacity = isSlow ? 0 : nextSegmentBytes();
+      const segment = Segment.reopen(vfs, directory, resume.segment, capacity);
       this.#writer.resume(segment, resume.tail);
     }
     this.#writer.onSubmitted.add(() => entries.written());

@@ -69,6 +69,7 @@ export async function recoverLog(
       visitRun: (run) => {
         if (!isPlain(run, entries)) return false;
         replayRun(run, entries);
+        localState.adopt(run.localState);
         observers.recovered?.(entries);
         return true;
       },
@@ -162,8 +163,8 @@ function isPlain({ headers, entries: batch, lastIndexes }: FrameRun, entries: Lo
 
 function replayRun({ headers, entries: batch, lastIndexes }: FrameRun, entries: LogEntries): void {
   for (let at = 0; at < headers.length; at++) {
-    const { segment, offset, length } = headers[at]!;
-    if (length === 0) continue;
+    const { segment, offset } = headers[at]!;
+    if (lastIndexes[at] === entries.lastIndex) continue;
     entries.place(
       batch,
       entries.lastIndex + 1,

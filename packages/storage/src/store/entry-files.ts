@@ -14,7 +14,7 @@ import type { SegmentEnd } from '../log/log-options.js';
 import { ignoreFileError } from '../shared/errors.js';
 import { type Vfs, withFile } from '../vfs/vfs.js';
 
-/** Only a store with a short log has smaller segments, and reading them is fast. Tests lower it. */
+/** A smaller segment is fast to read, unless many short runs have written it. Tests lower it. */
 export const LEAST_LISTED: { segmentBytes: number } = { segmentBytes: 6 * 1024 * 1024 };
 
 export interface EntryFilesComponents {
@@ -43,7 +43,6 @@ export class EntryFiles {
 
   /** See `LogObservers.replayListed`. Throws `DLE_CORRUPT`, `DLE_FORMAT`, `DLE_IO`. */
   async replay(end: SegmentEnd, entries: LogEntries): Promise<boolean> {
-    if (end.end < LEAST_LISTED.segmentBytes) return false;
     const path = this.#pathOf(end.segment);
     const bytes = await withFile(this.#components.vfs, path, (file) =>
       new ChunkReader(file).read(0, end.end),
@@ -52,7 +51,9 @@ export class EntryFiles {
     if (bytes === undefined || !replayEntryFile(bytes, path, end, entries)) return false;
     this.#lastIndexes.set(end.segment, end.lastIndex);
     // Raft cannot start without its own entries, so damage in them must be found now.
-    for (const index of entries.opaqueIndexes.slice(known)) await entries.read(index, index);
+    for (const index of entries.opaqueIndexes.slice(known)) {
+      if (!entries.onlyBeginsTerm(index)) await entries.read(index, index);
+    }
     return true;
   }
 
@@ -73,9 +74,10 @@ export class EntryFiles {
   /** Creates the entry file for the segment of a hint file in the background, if it needs one. */
   add(header: HintFileHeader, entries: LogEntries): void {
     const { segment, sorted, end, firstIndex, lastIndex } = header;
-    if (sorted || end < LEAST_LISTED.segmentBytes || firstIndex < entries.firstIndex) return;
+    if (sorted || firstIndex < entries.firstIndex || this.#lastIndexes.has(segment)) return;
+    if (end < LEAST_LISTED.segmentBytes && !entries.isOfManyRuns(segment)) return;
     // Recovery must see replaced entries, because the next segment may continue them.
-    if (this.#lastIndexes.has(segment) || entries.dead.of(segment).length > 0) return;
+    if (entries.dead.of(segment).length > 0) return;
     const { vfs, hintFiles, pause } = this.#components;
     this.#lastIndexes.set(segment, lastIndex);
     this.#inBackground(async () => {

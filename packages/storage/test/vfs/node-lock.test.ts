@@ -287,8 +287,10 @@ describe('the lock of a directory', () => {
     await expectLockable();
     // On a shared file system, the same directory may have another inode for each client.
     await writeHolder({
-      ...{ pid: process.ppid, startTime: startTime(process.ppid) },
-      ...{ inode: '1', isLocal: false },
+      pid: process.ppid,
+      startTime: startTime(process.ppid),
+      inode: '1',
+      isLocal: false,
     });
     onNfs();
     await expect(vfs.lock(directory)).rejects.toThrow('or this is a copy');
