@@ -1,6 +1,7 @@
 import { runProgram } from '@dle/cli-kit';
 import { run } from '@dle/client/internal/cli';
 import { backupCommand } from './backup/backup-command.js';
+import { repairCommand } from './backup/repair-command.js';
 import { restoreCommand } from './backup/restore-command.js';
 import { consoleCommand } from './console/command.js';
 import { exportRedisCommand, importRedisCommand } from './copier/command.js';
@@ -10,6 +11,7 @@ import { upCommand } from './up/command.js';
 const commands = [
   backupCommand,
   restoreCommand,
+  repairCommand,
   importRedisCommand,
   exportRedisCommand,
   upCommand,

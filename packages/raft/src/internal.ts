@@ -2,7 +2,12 @@
 
 export { membersOf } from './core/configuration.js';
 export { reachedByQuorum, type VoterSets } from './core/quorum.js';
-export { decodeBaseState, encodeBaseState } from './log/configuration-codec.js';
+export {
+  decodeBaseState,
+  decodeConfiguration,
+  encodeBaseState,
+} from './log/configuration-codec.js';
+export { CONFIGURATION_KEY } from './log/log-batch.js';
 export { endOfLog, type LogEnd } from './log/log-end.js';
 export type { Runtime } from './member/options.js';
 export { startMember } from './member/raft-member.js';

@@ -2,6 +2,7 @@
 export type { Backend, Cover, CoveredPops, DatabaseSize, Receipt, TopicKind } from './backend.js';
 export { Page as CollectionPage } from './collections/page.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
+export { copyReadable, isWhole } from './collections/salvage.js';
 export { keysOf } from './commands/command-keys.js';
 export { giveBackOf, isPop, mayCover } from './commands/give-back.js';
 export { matchesGlob } from './commands/glob.js';

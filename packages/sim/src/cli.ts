@@ -26,8 +26,8 @@ const HELP = `Simulates whole clusters and their clients with faults, and checks
   --without LIST   skip the faults with these numbers, for example 1,3-7
   --no-shrink      do not search for a shorter run of a failure
   --workload NAME  run queue, replicate, expiry, recovery, poison, redelivery, handover,
-                   hanging-read, compression, erase, store, member or holders instead, in one
-                   thread, up to the first failure
+                   hanging-read, compression, erase, repair, store, member or holders instead,
+                   in one thread, up to the first failure
   --unreached      list the kinds of messages and the source files of the server that no seed
                    runs, and fail if one has no reason. It stops as soon as all have one
 
@@ -149,6 +149,7 @@ async function runWorkload(
     ['hanging-read', (await import('./workloads/hanging-read-run.js')).runHangingRead],
     ['compression', (await import('./workloads/compression-run.js')).runCompression],
     ['erase', (await import('./workloads/erase-run.js')).runErase],
+    ['repair', (await import('./workloads/repair-run.js')).runRepair],
     ['store', (await import('./workloads/store-run.js')).runStore],
     ['holders', (seed) => runHolders(seed, trace)],
     ['member', (seed) => runMember(seed, trace)],

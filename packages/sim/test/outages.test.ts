@@ -8,6 +8,7 @@ import { runHangingRead } from '../src/workloads/hanging-read-run.js';
 import { runPoison } from '../src/workloads/poison-run.js';
 import { runRecovery } from '../src/workloads/recovery-run.js';
 import { runRedelivery } from '../src/workloads/redelivery-run.js';
+import { runRepair } from '../src/workloads/repair-run.js';
 import { runStore } from '../src/workloads/store-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
@@ -62,6 +63,10 @@ it('nodes compress only after a committed upgrade, and repair compressed files',
 
 it('a store gets over a lack of space, bad blocks and a clean-up job', LONG, async () => {
   await runAll(1, runStore, []);
+});
+
+it('the repair of a single node keeps its tokens, lifetimes and collections', LONG, async () => {
+  await runAll(2, (seed) => runRepair(seed, 2), []);
 });
 
 it('a leader whose disk hangs in a read is replaced', LONG, async () => {

@@ -30,6 +30,8 @@ export {
   recordBytes,
 } from './log/record.js';
 export { nativeBinding } from './native/native.js';
+export type { DamagedRecord, SavedLog } from './repair/node-log.js';
+export { type NodeRepair, type RepairComponents, repair } from './repair/repair.js';
 export {
   MAX_BATCH_BYTES,
   MAX_ENTRY_RECORDS,

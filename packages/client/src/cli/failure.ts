@@ -44,7 +44,7 @@ export function describeFailure(
     return failureLine('dle', shorten(thrown), { DLE_TIMEOUT: startOrName(endpoints) });
   }
   // These commands fill a disk of this machine, which their error names.
-  const isLocal = command === 'backup' || command === 'restore';
+  const isLocal = command === 'backup' || command === 'restore' || command === 'repair';
   if (isLocal && isDleError(thrown, 'DLE_DISK_FULL')) return failureLine('dle', thrown);
   const check = CHECKS.get(command) ?? 'dle get';
   const unknown = `check with "${check}" before you try again`;

@@ -29,6 +29,7 @@ const MISSING_COMMANDS: readonly FurtherCommand[] = [
   'console',
   'backup',
   'restore',
+  'repair',
   'import-redis',
   'export-redis',
 ].map((command) => ({

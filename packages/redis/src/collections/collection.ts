@@ -84,6 +84,11 @@ export class Collection {
     return LABELS[COLLECTION_TYPES[head[0]! % PATCHED]!];
   }
 
+  /** The labels of all types. @internal */
+  static get labels(): readonly Uint8Array[] {
+    return Object.values(LABELS);
+  }
+
   static #read(reader: Reader, host: CollectionHost): Collection {
     const { type, lastPage, pageCount, bytes, mayHavePatches } = readSummary(reader);
     const pages = new Pages(host, lastPage, pageCount, bytes);

@@ -1,3 +1,4 @@
+import { isDleError } from '@dle/common';
 import { Builder } from './builder.js';
 import { Cursor } from './cursor.js';
 import type { Reader, Writer } from './encoding.js';
@@ -302,6 +303,41 @@ export class Tree {
     this.#count(source.size, 0);
     this.#root = source.#root.copy();
     this.#edgeCounts = source.#edgeCounts && new Map(source.#edgeCounts);
+  }
+
+  /**
+   * Calls `visit` for each item that can still be read, from the first to the last. Returns whether
+   * the tree is whole: no page is missing or unreadable, and all counts are right.
+   */
+  salvage(visit: (key: string, value: string) => void): boolean {
+    const seen = new Set<number>();
+    let isWhole = true;
+    const walk = (page: Page): number => {
+      let items = page.isLeaf ? page.length : 0;
+      for (let at = 0; at < page.length; at++) {
+        if (page.isLeaf) {
+          visit(page.keyAt(at)!, page.valueAt(at)!);
+          continue;
+        }
+        // An old version of a page can name a child that belongs to another parent by now.
+        const child = seen.has(page.childAt(at)) ? undefined : this.#readableChildOf(page, at);
+        seen.add(page.childAt(at));
+        const count = child === undefined ? 0 : walk(child);
+        if (child === undefined || (this.#hasRanks && count !== page.countAt(at))) isWhole = false;
+        items += count;
+      }
+      return items;
+    };
+    return walk(this.#root) === this.size && isWhole;
+  }
+
+  #readableChildOf(parent: Page, at: number): Page | undefined {
+    try {
+      return this.childOf(parent, at, false);
+    } catch (thrown) {
+      if (!isDleError(thrown, 'DLE_INTERNAL')) throw thrown;
+      return undefined;
+    }
   }
 
   /** Gives the item at the cursor another value. @throws DleError `DLE_VALUE_TOO_LARGE` */

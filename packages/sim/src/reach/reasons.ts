@@ -22,7 +22,8 @@ export const REASONS: Readonly<Record<string, string>> = {
   'ports/api/change-access.ts': TOKENS,
   'ports/api/token-uses.ts': TOKENS,
   'cluster/backup/':
-    'It writes and restores real files, outside of a node. The requests of a backup run.',
+    'It writes and restores files outside of a node. The requests of a backup run, and the ' +
+    'workload repair runs a repair.',
   'cli/': 'It reads the flags and signals of a real process. Simulated nodes use createNode.',
   'cluster/membership/replace-lost-member.ts':
     'Only the flag --replace-lost calls it. The simulated operator sends the same requests.',

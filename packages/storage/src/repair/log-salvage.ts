@@ -26,6 +26,7 @@ import { scanSegment, searchFrames } from '../log/segment-scan.js';
 import { trustedMark } from '../log/torn-write.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { LossTracker } from './loss-tracker.js';
+import type { NodeLog } from './node-log.js';
 import type { Salvage } from './salvage.js';
 import { ValidHintFile } from './valid-hint-file.js';
 
@@ -70,6 +71,8 @@ export interface LogContents {
   readonly isCompacted: boolean;
   readonly storeId: string | undefined;
   readonly mark: FoundMark | 'missing' | 'damaged';
+  /** Takes the records if the store is that of a node. */
+  readonly node: NodeLog | undefined;
 }
 
 /** Saves all valid records of the log, segment by segment, and reports which entries are lost. */
@@ -81,13 +84,18 @@ export class LogSalvage {
   readonly #losses: LossTracker;
   /** The last known frame so far. */
   #sequence = 0;
+  /** The damaged segments whose hint files say what is lost. */
+  readonly #listed = new Set<string>();
 
   constructor(vfs: Vfs, directory: string, salvage: Salvage, contents: LogContents) {
     this.#vfs = vfs;
     this.#directory = directory;
     this.#salvage = salvage;
     this.#contents = contents;
-    this.#losses = new LossTracker((loss) => salvage.lose(loss));
+    this.#losses = new LossTracker((loss) => {
+      if (loss.length === 0) contents.node?.loseUnknown();
+      if (loss.length === 0 || !this.#listed.has(loss.file)) salvage.lose(loss);
+    });
   }
 
   /** Calls `onDone` after each segment. */
@@ -118,6 +126,7 @@ export class LogSalvage {
       this.#losses.addMissingFile(this.#pathOf(id), bytes);
     }
     this.#end(places);
+    this.#contents.node?.end();
   }
 
   /** Finds all segments, also missing ones that have a hint file, and the gaps. */
@@ -168,6 +177,7 @@ export class LogSalvage {
       this.#losses.addMissingFile(this.#pathOf(header.segment));
     }
     this.#losses.addGap(end.lastIndex);
+    this.#contents.node?.reach(end.lastIndex);
     this.#sequence = end.lastSequence;
   }
 
@@ -176,14 +186,19 @@ export class LogSalvage {
     const { nextSequence, lacksEarlier } = around;
     const path = this.#pathOf(id);
     if ((place.firstSequence ?? 0) > this.#sequence + 1) this.#losses.addMissingFrames(path);
+    const { node } = this.#contents;
     if (place.bytes === undefined) {
+      node?.loseUnknown();
       await this.#takeHintFile(place, undefined);
       return;
     }
     const source = this.#salvage.open(segmentName(id));
     const reader = this.#open(id);
     const from = await this.#takeChain(place, reader, { source, nextSequence });
-    if (from === undefined || (await this.#takeHintFile(place, source))) return;
+    if (from === undefined) return;
+    // A node also needs the opaque records, which no hint file lists.
+    if (node === undefined && (await this.#takeHintFile(place, source))) return;
+    if (place.hintFile !== undefined) this.#listed.add(path);
     const bounds = { from, above: this.#sequence, below: nextSequence };
     const regions = await findRegions(reader, { id, path }, bounds);
     // Without a header and frames, the file may never have been a part of the log.
@@ -191,6 +206,7 @@ export class LogSalvage {
     if (!isEmpty || !this.#isFollowedBy(nextSequence)) {
       await this.#takeRegions(regions, reader, { source, id, path, ...around });
     } else if (lacksEarlier) this.#losses.addMissingFile(path);
+    await this.#takeHintFile(place, source);
   }
 
   /** Whether no frame is missing before `nextSequence`, as far as is known. */
@@ -215,10 +231,11 @@ export class LogSalvage {
       { id, path },
       start,
       nextSequence - 1,
-      ({ entries, origin }) => {
+      ({ header: frame, entries, origin }) => {
         entries?.forEachRecord((record) => {
           this.#takeRecord({ source, id, path }, record, origin.offset + record.offset);
         });
+        this.#contents.node?.commit(frame.commit);
       },
     );
     this.#sequence = Math.max(this.#sequence, chain.sequence);
@@ -226,7 +243,7 @@ export class LogSalvage {
     if (nextSequence !== Number.POSITIVE_INFINITY) return offset;
     // A torn write at the end of the log is no damage if it was never flushed.
     const { flushed } = await searchFrames(reader, { id, path }, offset, chain.sequence);
-    return flushed <= chain.sequence ? undefined : offset;
+    return flushed <= chain.sequence && !this.#lacksFlushed(nextSequence) ? undefined : offset;
   }
 
   /** Takes the records that the hint file lists. Returns false if there is no valid hint file. */
@@ -247,26 +264,32 @@ export class LogSalvage {
     segment: Surroundings & Taken,
   ): Promise<void> {
     const { path, nextSequence, nextIndex } = segment;
+    const { node } = this.#contents;
     const records = new IntactRecords(reader, path);
     this.#losses.beginFile();
+    if (regions.length === 0) node?.loseUnknown();
     if (regions.length === 0) this.#losses.addDamage(path, reader.size, reader.size, false);
     for (const [at, { from, to, frame }] of regions.entries()) {
       if (frame === undefined && to === reader.size) {
         // After the last frame there may be a torn write, which is no damage.
-        if (this.#isFollowedBy(nextSequence)) break;
+        if (this.#isFollowedBy(nextSequence) && !this.#lacksFlushed(nextSequence)) break;
         if (await records.isBlank(from, to)) {
+          if (this.#isFollowedBy(nextSequence)) break;
+          node?.loseUnknown();
           this.#losses.addDamage(path, from, to, false);
           break;
         }
       }
       const later = (await firstIndexIn(regions.slice(at + 1), records)) ?? nextIndex;
       const highest = later === undefined ? Number.POSITIVE_INFINITY : later - 1;
+      if (frame !== undefined && frame.replacesFrom > 0) this.#losses.rewind(frame.replacesFrom);
       let expectedOffset = from;
       const suits = (record: RecordView, offset: number): boolean => {
         // A record at any other offset may be a part of a value that only looks like a record.
         const isInFrame = frame !== undefined && offset === expectedOffset;
+        if (node !== undefined && (isInFrame || record.kind === RecordKind.localState)) return true;
         if (isInFrame && record.term > 0) throw ofMember(path);
-        const isOwn = changesKeys(record) && record.term === 0;
+        const isOwn = node ? record.term > 0 : changesKeys(record) && record.term === 0;
         return isOwn && this.#losses.isPossible(record.index, offset, highest);
       };
       for await (const { offset, end, record } of records.walk(from, to, suits)) {
@@ -275,17 +298,39 @@ export class LogSalvage {
           this.#takeRecord(segment, record, offset);
           continue;
         }
+        const isEnd = frame === undefined && end === reader.size && offset > from;
+        if (isEnd && (await records.isBlank(offset, end))) continue;
         // Between two frames, some of the damaged bytes must be a frame header.
         const bytes = end - offset;
         const hasHeader = frame === undefined && (offset === from || bytes === FRAME_HEADER_BYTES);
         const recordBytes = hasHeader ? bytes - FRAME_HEADER_BYTES : bytes;
-        this.#losses.addDamage(path, offset, end, recordBytes >= RECORD_HEADER_BYTES);
+        let mayHoldRecord = recordBytes >= RECORD_HEADER_BYTES;
+        if (mayHoldRecord && node !== undefined) {
+          mayHoldRecord = node.lose(path, offset, await reader.read(offset, bytes));
+        }
+        this.#losses.addDamage(path, offset, end, mayHoldRecord);
       }
-      if (frame !== undefined) this.#sequence = frame.sequence;
+      if (frame === undefined) continue;
+      this.#sequence = frame.sequence;
+      node?.commit(frame.commit);
     }
   }
 
+  /** Whether this is the last segment, and the flush mark names an entry that is not found yet. */
+  #lacksFlushed(nextSequence: number): boolean {
+    const { mark, storeId } = this.#contents;
+    const isOwn = typeof mark === 'object' && mark.storeId === storeId;
+    return isOwn && nextSequence === Number.POSITIVE_INFINITY && this.#losses.lacks(mark.lastIndex);
+  }
+
   #takeRecord({ source, id, path }: Taken, record: RecordView, offset: number): void {
+    const { node } = this.#contents;
+    if (node !== undefined) {
+      if (record.kind === RecordKind.localState) return;
+      this.#losses.addRecord(path, record, offset);
+      node.take(source, id, record, offset);
+      return;
+    }
     if (record.term > 0) throw ofMember(path);
     if (!changesKeys(record)) return;
     this.#losses.addRecord(path, record, offset);
@@ -301,6 +346,7 @@ export class LogSalvage {
     const known = trustedMark(mark, { storeId, isMarked });
     if (known === 'lost') this.#losses.addMissingFile(this.#pathOf(places.at(-1)?.id ?? 1));
     if (typeof known === 'object') {
+      this.#contents.node?.reach(known.lastIndex);
       this.#losses.end(known.lastIndex, this.#pathOf(known.lastSegment));
     } else this.#losses.end();
   }
@@ -314,11 +360,11 @@ export class LogSalvage {
   }
 }
 
-/** The error for a store of a cluster member, which cannot know alone what it has lost. */
+/** The error for the store of a node, which needs more than its keys. */
 export function ofMember(path: string): DleError {
   const message =
     `${path} belongs to a member of a cluster: start that node, ` +
-    'and the other members repair its data';
+    "and the other members repair its data. If it has none, run 'dle repair' on its data directory";
   return new DleError('DLE_INVALID_ARGUMENT', message);
 }
 

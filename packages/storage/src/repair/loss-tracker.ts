@@ -64,6 +64,17 @@ export class LossTracker {
     this.#offset = offset;
   }
 
+  /** Whether the entry `index`, or a part of it, is still to come. */
+  lacks(index: number): boolean {
+    return index >= this.#nextIndex;
+  }
+
+  /** The next record replaces the entries from `index` on. */
+  rewind(index: number): void {
+    this.#lastIndex = index - 1;
+    this.#isComplete = true;
+  }
+
   /** A hint file lists the entries from `first` to `last`. Both are 0 if it lists none. */
   addHintFile(file: string, first: number, last: number): void {
     if (first === 0) return;
@@ -93,7 +104,7 @@ export class LossTracker {
    * `file` the segment of that entry.
    */
   end(last?: number, file?: string): void {
-    const isWhole = last === undefined || last < this.#nextIndex;
+    const isWhole = last === undefined || !this.lacks(last);
     if (!isWhole) this.addMissingFile(file!);
     this.#reportRest(isWhole ? undefined : last);
   }

@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import { type Clock, DleError, isDleError, type Random } from '@dle/common';
 import { randomId } from '@dle/common/internal';
+import type { Floor } from '../files/log-floor.js';
 import { MANIFEST_NAME, type Manifest, readManifest } from '../files/manifest.js';
 import { isStoreName, storeIdIn, storeIdOf } from '../files/store-names.js';
 import { refuseUnfinished, Unfinished } from '../files/unfinished.js';
@@ -18,6 +19,7 @@ import { replaceFile } from '../vfs/replace-file.js';
 import { describeLostLink } from '../vfs/system-error.js';
 import type { Vfs } from '../vfs/vfs.js';
 import { LogSalvage, ofMember } from './log-salvage.js';
+import { NodeLog, type SavedLog } from './node-log.js';
 import {
   beginReplacement,
   DRAFT_DIRECTORY,
@@ -25,8 +27,8 @@ import {
   freeDirectory,
   keptReports,
 } from './replace-damaged.js';
-import type { Repaired, RepairReport } from './report.js';
-import { Salvage } from './salvage.js';
+import type { Loss, Repaired, RepairReport } from './report.js';
+import { type OnTaken, Salvage } from './salvage.js';
 import { type SortedPlace, salvageSorted } from './sorted-salvage.js';
 import { writeSaved } from './write-saved.js';
 
@@ -36,11 +38,23 @@ export interface RepairComponents {
   readonly random: Random;
 }
 
-/** Implements `LogStore.repair`. */
+/** What a node adds to the repair of its store, because it knows what the records mean. */
+export interface NodeRepair {
+  /** As in `LogOptions`. */
+  readonly reachesSegment: number;
+  readonly onTaken: OnTaken;
+  /** Returns the id and the floor of the new store. An error ends the repair without a change. */
+  describe(log: SavedLog): { readonly storeId: string; readonly floor: Floor };
+  /** Completes the new store in `draft`, before it replaces the old one. Returns the `notes`. */
+  mend(draft: string, log: SavedLog, lost: readonly Loss[]): Promise<readonly string[]>;
+}
+
+/** Implements `LogStore.repair`, and with `node`, the repair of a node without other members. */
 export async function repair(
   components: RepairComponents,
   directory: string,
   options: TaskOptions = {},
+  node?: NodeRepair,
 ): Promise<RepairReport> {
   const { vfs } = components;
   const names = await vfs.list(directory);
@@ -55,7 +69,7 @@ export async function repair(
   try {
     const repaired =
       (await finishReplacement(vfs, directory)) ??
-      (await repairLocked(components, directory, names, options));
+      (await repairLocked(components, directory, names, options, node));
     const earlier = await keptReports(vfs, directory, repaired.keptAside);
     return { ...repaired, earlier };
   } finally {
@@ -68,11 +82,17 @@ async function repairLocked(
   directory: string,
   names: readonly string[],
   options: TaskOptions,
+  node: NodeRepair | undefined,
 ): Promise<Repaired> {
   const { vfs } = components;
   refuseUnfinished(directory, names);
   const [first, second] = inTwoPasses(options);
-  const { damage, records, end } = await examine(components, directory, first);
+  const { damage, records, end } = await examine(
+    components,
+    directory,
+    first,
+    node?.reachesSegment,
+  );
   // If an earlier repair was killed in its last step, the removal of its marker is not flushed yet.
   await vfs.syncDirectory(directory);
   const report: Repaired = { damage, records, lost: [], keptAside: undefined };
@@ -85,7 +105,11 @@ async function repairLocked(
     await vfs.syncDirectory(directory);
     return report;
   }
-  if (end !== undefined && damaged.every((name) => name === FLUSH_MARK_NAME)) {
+  if (
+    node === undefined &&
+    end !== undefined &&
+    damaged.every((name) => name === FLUSH_MARK_NAME)
+  ) {
     // All segments are valid, but without the mark nothing says whether more entries followed.
     await removeMilestones(vfs, directory);
     await replaceFile(vfs, directory, FLUSH_MARK_NAME, [encodeFlushMark(end)]);
@@ -93,7 +117,7 @@ async function repairLocked(
     const firstIndex = end.lastIndex + 1;
     return { ...report, lost: [{ file, offset: 0, length: 0, firstIndex, mayBeStale: true }] };
   }
-  return new Repair(components, directory, second).run(damage);
+  return new Repair(components, directory, second, node).run(damage);
 }
 
 /** Writes a new store of all valid records, which then replaces the damaged one. */
@@ -102,10 +126,17 @@ class Repair {
   readonly #directory: string;
   readonly #options: TaskOptions;
   readonly #draft: string;
+  readonly #node: NodeRepair | undefined;
   #doneBytes = 0;
   #totalBytes = 0;
 
-  constructor(components: RepairComponents, directory: string, options: TaskOptions) {
+  constructor(
+    components: RepairComponents,
+    directory: string,
+    options: TaskOptions,
+    node: NodeRepair | undefined,
+  ) {
+    this.#node = node;
     this.#components = components;
     this.#directory = directory;
     this.#options = options;
@@ -114,14 +145,18 @@ class Repair {
 
   async run(damage: readonly Damage[]): Promise<Repaired> {
     const { vfs } = this.#components;
-    const salvage = new Salvage(this.#components, this.#directory);
+    const salvage = new Salvage(this.#components, this.#directory, this.#node?.onTaken);
+    const log = new NodeLog(salvage);
     try {
-      await this.#read(salvage);
+      await this.#read(salvage, this.#node && log);
       await this.#removeDraft();
-      const records = await this.#write(salvage);
+      const records = await this.#write(salvage, this.#node?.describe(log));
       const lost = salvage.losses();
+      const notes = await this.#node?.mend(this.#draft, log, lost);
+      await this.#verifyDraft();
       const keptAside = await freeDirectory(vfs, this.#directory);
-      await beginReplacement(vfs, this.#directory, { damage, records, lost, keptAside });
+      const report = { damage, records, lost, keptAside, ...(notes && { notes }) };
+      await beginReplacement(vfs, this.#directory, report);
     } catch (thrown) {
       await this.#giveUp().catch(() => undefined);
       throw thrown;
@@ -144,7 +179,7 @@ class Repair {
   }
 
   /** Reads all files, and collects the valid records in `salvage`. */
-  async #read(salvage: Salvage): Promise<void> {
+  async #read(salvage: Salvage, node: NodeLog | undefined): Promise<void> {
     const { vfs } = this.#components;
     const directory = this.#directory;
     const names = new Set(await vfs.list(directory));
@@ -157,7 +192,8 @@ class Repair {
     // All data is read once, and at most written once.
     this.#totalBytes = 2 * bytes;
     const manifest = await this.#readManifest(salvage, names);
-    if (manifest?.floor !== undefined) throw ofMember(join(directory, MANIFEST_NAME));
+    if (manifest?.floor !== undefined && !node) throw ofMember(join(directory, MANIFEST_NAME));
+    node?.begin(manifest?.floor);
     for (const clear of manifest?.clears ?? []) salvage.takeClear(clear);
     const storeId = manifest?.storeId ?? (await storeIdIn(vfs, directory, names));
     const sorted = await this.#sortedPlaces(names, manifest, storeId);
@@ -171,10 +207,12 @@ class Repair {
       isCompacted: manifest !== undefined || sorted.length > 0,
       storeId,
       mark: await readFlushMark(vfs, directory),
+      node,
     };
     await new LogSalvage(vfs, directory, salvage, contents).run((id) => {
       this.#addDone(sizes.get(segmentName(id)));
     });
+    node?.reach(salvage.lastIndex);
     this.#doneBytes = bytes;
   }
 
@@ -209,26 +247,34 @@ class Repair {
       if (id === undefined || id < (manifest?.nextId ?? 0)) continue;
       if ((await storeIdOf(this.#components.vfs, this.#directory, name)) === storeId) ids.add(id);
     }
+    const isOfNode = this.#node !== undefined;
     return Array.from(ids, (id) => {
-      return { id, hasFile: names.has(sortedName(id)), bytes: sizes.get(id) };
+      return { id, hasFile: names.has(sortedName(id)), isOfNode, bytes: sizes.get(id) };
     });
   }
 
-  /** Writes all saved values into a new store, and verifies it. Returns the number of keys. */
-  async #write(salvage: Salvage): Promise<number> {
+  /** Writes all saved values into a new store. Returns the number of keys. */
+  async #write(
+    salvage: Salvage,
+    ofNode: ReturnType<NodeRepair['describe']> | undefined,
+  ): Promise<number> {
     const { vfs, clock, random } = this.#components;
     const pause = fairPause(clock);
-    const records = await writeSaved(vfs, salvage, {
+    return writeSaved(vfs, salvage, {
       directory: this.#draft,
-      storeId: randomId(random),
+      storeId: ofNode?.storeId ?? randomId(random),
+      floor: ofNode?.floor,
       segmentBytes: segmentBytesFor(this.#totalBytes / 2, DEFAULT_SEGMENT_BYTES),
       onDone: (bytes) => {
         this.#addDone(bytes);
         return pause();
       },
     });
+  }
+
+  async #verifyDraft(): Promise<void> {
     const { damage } = await examine(this.#components, this.#draft);
-    if (damage.length === 0) return records;
+    if (damage.length === 0) return;
     const message = `the repaired store was not written correctly: ${damage[0]!.message}`;
     throw new DleError('DLE_IO', message);
   }

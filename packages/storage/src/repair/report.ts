@@ -35,6 +35,8 @@ export interface Repaired {
   readonly lost: readonly Loss[];
   /** Directory with the damaged files. Undefined if no store had to be replaced. */
   readonly keptAside: string | undefined;
+  /** Sentences on what else the losses have cost a node. @internal */
+  readonly notes?: readonly string[];
 }
 
 /** What `repair` has found, kept and lost. */

@@ -37,6 +37,9 @@ interface LostRecord extends LostKey {
   readonly position: Position;
 }
 
+/** Learns of each valid put and delete, also of those that newer ones replace. */
+export type OnTaken = (key: Uint8Array, index: number) => void;
+
 /**
  * Collects what can be saved of a damaged store: the position of the newest valid record of each
  * key, and the known losses. The key index is outside the JavaScript heap.
@@ -44,6 +47,8 @@ interface LostRecord extends LostKey {
 export class Salvage {
   /** Whether any record is from a compressed segment. */
   hasCompressed = false;
+  /** The highest index of a record. */
+  lastIndex = 0;
   readonly #slots = new SegmentSlots();
   readonly #files: SegmentFiles;
   readonly #reader: SegmentReader;
@@ -54,9 +59,15 @@ export class Salvage {
   #clears: readonly Clear[] = [];
   readonly #lostRecords: LostRecord[] = [];
   readonly #losses: Loss[] = [];
+  readonly #onTaken: OnTaken | undefined;
   #sources = 0;
 
-  constructor({ vfs, random }: { readonly vfs: Vfs; readonly random: Random }, directory: string) {
+  constructor(
+    { vfs, random }: { readonly vfs: Vfs; readonly random: Random },
+    directory: string,
+    onTaken?: OnTaken,
+  ) {
+    this.#onTaken = onTaken;
     this.#files = new SegmentFiles(vfs, directory);
     this.#reader = new SegmentReader(this.#files, this.#slots);
     const keys = {
@@ -75,7 +86,12 @@ export class Salvage {
   /** Takes a valid record at `offset` of a file. Ignores it if a newer one of its key is known. */
   take(source: number, record: RecordView, offset: number): void {
     this.hasCompressed ||= record instanceof StoredRecord && record.isShort;
-    if (changesKey(record)) this.#add(this.#positionOf(source, offset), record.key, record.index);
+    if (changesKey(record)) this.takeAt(source, offset, record.key, record.index);
+  }
+
+  /** As `take`, for a put or delete that has been read before. */
+  takeAt(source: number, offset: number, key: Uint8Array, index: number): void {
+    this.#add(this.#positionOf(source, offset), key, index);
   }
 
   /** Takes a clear. Earlier records of its keys do not count. */
@@ -161,6 +177,8 @@ export class Salvage {
   }
 
   #add(position: Position, key: Uint8Array, index: number): void {
+    this.#onTaken?.(key, index);
+    this.lastIndex = Math.max(this.lastIndex, index);
     const known = this.#index.find(key);
     if (known === NO_POSITION) {
       this.#index.add(key, position);

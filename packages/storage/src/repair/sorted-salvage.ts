@@ -10,6 +10,8 @@ import { ValidHintFile } from './valid-hint-file.js';
 export interface SortedPlace {
   readonly id: number;
   readonly hasFile: boolean;
+  /** Whether the store is that of a node, whose records have terms. */
+  readonly isOfNode: boolean;
   /** Size of the file in the manifest. Undefined if the manifest does not list the segment. */
   readonly bytes: number | undefined;
 }
@@ -42,7 +44,7 @@ export async function salvageSorted(
 /** Returns the damaged ranges. */
 async function takeRecords(
   file: TransientFile,
-  { id, bytes }: SortedPlace,
+  { id, bytes, isOfNode }: SortedPlace,
   { salvage, source }: { readonly salvage: Salvage; readonly source: number },
 ): Promise<RecordRange[]> {
   const reader = new ChunkReader(file);
@@ -56,7 +58,7 @@ async function takeRecords(
   const ranges = new IntactRecords(reader, file.path).walkSorted(
     SORTED_HEADER_BYTES,
     end,
-    ({ index, term }) => index >= firstIndex && term === 0,
+    ({ index, term }) => index >= firstIndex && (isOfNode || term === 0),
   );
   for await (const range of ranges) {
     if (range.record === undefined) damaged.push(range);

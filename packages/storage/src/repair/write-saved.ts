@@ -1,5 +1,6 @@
 import { compareBytes } from '@dle/common';
 import { RunWriter } from '../compaction/run-writer.js';
+import type { Floor } from '../files/log-floor.js';
 import { completeStore, FIRST_SORTED_TABLE } from '../files/sorted-store.js';
 import { LocalState } from '../log/local-state.js';
 import { copyOf } from '../shared/bytes.js';
@@ -13,6 +14,8 @@ export interface SavedStore {
   readonly directory: string;
   readonly storeId: string;
   readonly segmentBytes: number;
+  /** Set for the store of a node. */
+  readonly floor: Floor | undefined;
   /** Gets the size of the records that were copied since the last call. It may throw. */
   readonly onDone: (bytes: number) => Promise<void>;
 }
@@ -61,7 +64,7 @@ export async function writeSaved(vfs: Vfs, salvage: Salvage, store: SavedStore):
     await run.discard();
   }
   await onDone(bytes);
-  const last = { index: lastIndex, term: 0 } as const;
+  const last = store.floor ?? ({ index: lastIndex, term: 0 } as const);
   await completeStore(vfs, directory, { storeId, last, segments, localState: new LocalState() });
   return records;
 }

@@ -32,12 +32,13 @@ export interface Examined {
 
 /**
  * Recovers a store as `LogStore.open` does, then verifies all files. Changes nothing. Rejects with
- * `DLE_FORMAT`, `DLE_IO` or the reason of the signal.
+ * `DLE_FORMAT`, `DLE_IO` or the reason of the signal. `knownSegment` is known to have existed.
  */
 export async function examine(
   components: { readonly vfs: Vfs; readonly clock: Clock },
   directory: string,
   options: TaskOptions = {},
+  knownSegment: number = 0,
 ): Promise<Examined> {
   const { clock } = components;
   const vfs = new ReadOnlyVfs(components.vfs, directory);
@@ -45,7 +46,7 @@ export async function examine(
   try {
     const manifest = await openFiles(vfs, directory, files);
     const { gaps = [], nextId = 1, sorted = [], floor } = manifest ?? {};
-    const reachesSegment = await reachedSegment(vfs, directory, manifest);
+    const reachesSegment = Math.max(knownSegment, await reachedSegment(vfs, directory, manifest));
     let isReplicated = floor !== undefined;
     const mark = await readFlushMark(vfs, directory);
     const follow = (isOnlyCopy: boolean): Promise<Recovered> =>

@@ -22,7 +22,7 @@ import { onDiskOf, renameDurably, WorkDirectory } from './work-directory.js';
  * The revisions of the new cluster start this far above those of the backup. Clients therefore
  * never see a revision fall, whatever was written after the backup.
  */
-const REVISION_GAP = 1_000_000_000;
+export const REVISION_GAP = 1_000_000_000;
 const CHUNK_BYTES: number = 1024 * 1024;
 const SEGMENT_BYTES: number = 64 * 1024 * 1024;
 

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { DleError, isDleError } from '@dle/common';
 import type { VfsOperation } from '@dle/storage/internal';
 
@@ -83,6 +84,14 @@ export function missingDirectory(directory: string, cause?: unknown): DleError {
     'Mount it again or restore the directory. If it is lost, stop this node, start an empty one ' +
     "under a new id, and run 'dle member replace'";
   return new DleError('DLE_IO', message, { cause });
+}
+
+/** Adds to an error what to do if the node in `folder` has the only copy of the damaged data. */
+export function withRepairAdvice(error: DleError, folder: string): DleError {
+  const { code, message, details } = error;
+  const advice = `restore a backup, or save the rest with 'dle repair ${dirname(folder)}'`;
+  // Keeps the system error, which distinguishes damage from other failures.
+  return new DleError(code, `${message}: ${advice}`, { cause: error.cause ?? error, details });
 }
 
 /** Whether a hint file is damaged. The store rebuilds hint files by itself. */

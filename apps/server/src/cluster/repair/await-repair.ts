@@ -1,6 +1,7 @@
 import { DleError, toBytes } from '@dle/common';
 import { doubledDelay, FaultLog, sleep } from '@dle/common/internal';
 import { lostDataStates } from '@dle/raft';
+import { withRepairAdvice } from '../data/damage.js';
 import { canBeRepaired, type Identity } from '../data/identity.js';
 import { CLUSTER_STATE, type EarlierRepairs } from '../data/open-replica.js';
 import { resetStore, type StoreResetComponents } from '../data/store-reset.js';
@@ -52,10 +53,8 @@ export async function awaitRepair(
   damage: DleError,
   { attempts, wasReset }: EarlierRepairs,
 ): Promise<boolean> {
-  if (isAlone) {
-    const { code, message, details, cause = damage } = damage;
-    throw new DleError(code, `${message}: restore a backup with 'dle restore'`, { cause, details });
-  }
+  const [member, other] = identity?.members ?? [];
+  if (isAlone || (member?.id === id && !other)) throw withRepairAdvice(damage, directory);
   if (identity === undefined) throw withAdvice(damage, 'its identity file cannot be read either');
   if (!canBeRepaired(identity, id)) {
     throw withAdvice(damage, 'the cluster has no other voter');

@@ -117,6 +117,11 @@ export const DATABASE_KEYS: KeyBounds = {
   lt: prefixEnd(DATABASE_TAGS.at(-1)!),
 };
 
+/** Returns the keys of all records of one of the `KINDS`. */
+export function recordsOfKind(kind: number): KeyBounds {
+  return prefixRange(concatBytes([PREFIX, Uint8Array.of(kind)]));
+}
+
 /** Returns the byte that says what a record of the cluster is. */
 export function kindOf(key: Uint8Array, start: number = 0): number {
   return key[start + TAG_BYTES - 1] ?? 0;
