@@ -8,7 +8,6 @@ import {
 } from '@dle/client/internal/cli';
 import { DleError } from '@dle/common';
 import type { RepairReport } from '@dle/storage';
-import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 
 interface RepairFlags {
   readonly directory: string;
@@ -67,6 +66,7 @@ export const repairCommand: FurtherCommand = {
 };
 
 async function nodeFolderIn(directory: string): Promise<string> {
+  const { NodeVfs, refuseOtherDatabase } = await import('@dle/storage/internal');
   await refuseOtherDatabase(directory, 'node');
   const names = (await new NodeVfs().list(directory)).filter((name) => /^node-\d+$/.test(name));
   if (names.length === 1) return join(directory, names[0]!);

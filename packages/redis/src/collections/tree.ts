@@ -308,6 +308,8 @@ export class Tree {
   /**
    * Calls `visit` for each item that can still be read, from the first to the last. Returns whether
    * the tree is whole: no page is missing or unreadable, and all counts are right.
+   *
+   * @internal
    */
   salvage(visit: (key: string, value: string) => void): boolean {
     const seen = new Set<number>();

@@ -54,6 +54,8 @@ export class LogEntries {
   /**
    * Whether the opaque entry at `index` is the empty one with which a leader begins its term. Each
    * start of a single node adds one, so no start reads them.
+   *
+   * @internal
    */
   onlyBeginsTerm(index: number): boolean {
     return this.bytesAt(index) === NOOP_BYTES && this.termAt(index) > this.termAt(index - 1);
@@ -62,6 +64,8 @@ export class LogEntries {
   /**
    * Whether many short runs of a node have written `segment`. Each leaves a few small frames, which
    * take far longer to read than their size suggests.
+   *
+   * @internal
    */
   isOfManyRuns(segment: number): boolean {
     const { opaqueIndexes, firstIndex } = this;
