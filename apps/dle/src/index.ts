@@ -8,6 +8,7 @@ export {
   type ClientOptions,
   type Codec,
   connect,
+  type IndexesOf,
   type JobRun,
   json,
   type Live,

@@ -202,7 +202,7 @@ export class Client implements AsyncDisposable {
     const turns = new UpdateOrder({ clock, locks: this.#locks });
     this.#updates = new Updates({ calls, writes: this.#writes, turns });
     const transactor = new Transactor({ calls, writes: this.#writes, turns });
-    this.#tables = { client: this, calls, transactor };
+    this.#tables = { client: this, calls, transactor, orders: new Map() };
     this.#watches = new Watches(calls);
     const background = calls.inBackground();
     const watches = new Watches(background);

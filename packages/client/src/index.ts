@@ -102,6 +102,7 @@ export type {
 } from './table/ordered-reads.js';
 export { typed } from './table/records.js';
 export type {
+  IndexesOf,
   ReadyOptions,
   RecordOptions,
   Table,

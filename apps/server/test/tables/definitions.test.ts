@@ -1,4 +1,5 @@
 import type { Client } from '@dle/client';
+import { silentLogger } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
 import { INVALID, ISSUES, issue, keysOf, start, WHOLE } from './support.js';
@@ -82,6 +83,16 @@ it('a unique index over duplicates names them, and is built once they are mended
   await issues.del(['a', 900]);
   expect(await newer.by.body.get('b7')).toMatchObject({ id: 7 });
   expect(await newer.verify('body')).toMatchObject(WHOLE);
+});
+
+it('a record that does not fit into a new index stops its build, and not its writes', async () => {
+  const { cluster, issues } = await start();
+  await issues.insert(issue(1, { body: 'x'.repeat(5_000) }));
+  const newer = await cluster.newClient({ logger: silentLogger }).table('issues', NEWER);
+  await expect(newer.ready()).rejects.toThrow("Change or delete the record [ 'a', 1 ]");
+  await issues.update(['a', 1], (one) => ({ ...one, status: 'closed' }));
+  await issues.update(['a', 1], (one) => ({ ...one, body: 'short' }));
+  expect(await newer.by.body.count()).toBe(1);
 });
 
 it('a definition changes no key and no index that is stored', async () => {

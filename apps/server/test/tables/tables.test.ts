@@ -57,6 +57,43 @@ describe('a table', () => {
     expect(await issues.get(['a', 1])).toMatchObject({ body: 'yz' });
   });
 
+  it.each(['a stall', 'an async schema'])('keeps that order through %s', async (cause) => {
+    const { cluster, db } = await start();
+    const slow = Issue.refine(({ id }) => world.sleep(100 - id).then(() => true));
+    const issues = await db.table('issues', {
+      ...ISSUES,
+      schema: cause === 'a stall' ? Issue : slow,
+    });
+    if (cause === 'a stall') cluster.processOf(1).pause(1_500);
+    await Promise.all([
+      issues.put(issue(1)),
+      issues.del(['a', 1]),
+      issues.put(issue(2)),
+      issues.update(['a', 2], (one) => ({ ...one, body: 'x' })),
+    ]);
+    expect((await issues.page()).items).toMatchObject([{ id: 2, body: 'x' }]);
+  });
+
+  it('fails the writes of one record together if the cluster is down', async () => {
+    const { cluster, issues } = await start();
+    cluster.killNode(1);
+    const began = world.now;
+    await Promise.allSettled(
+      Array.from({ length: 50 }, () => issues.put(issue(1), { timeoutMs: 1_000 })),
+    );
+    expect(world.now - began).toBeLessThan(2_500);
+  });
+
+  it('stores a record as it was at the call, also in a further attempt', async () => {
+    const { cluster, issues } = await start();
+    await cluster.newClient().table('issues', { ...ISSUES, indexes: { body: ['body'] } });
+    const reused = issue(0, { slug: null });
+    await Promise.all(
+      [1, 2, 3].map((id) => issues.put(Object.assign(reused, { id: reused.at!.setTime(id) }))),
+    );
+    expect((await issues.by.status.page()).items.map(({ at }) => at!.getTime())).toEqual([1, 2, 3]);
+  });
+
   it('maintains its indexes if the function of an update changes its argument', async () => {
     const { issues } = await start();
     await issues.insert(issue(1));
@@ -148,6 +185,20 @@ describe('a table', () => {
       issues.by.status.page(['a', 'open'], { lt: 1 }),
       // @ts-expect-error no such status
       issues.by.status.count(['a', 'new']),
+      // @ts-expect-error no such field
+      issues.update(['a', 1], (one) => ({ ...one, staus: 'closed' })),
+      // @ts-expect-error no such field
+      db.transact((tx) => tx.update(issues, ['a', 1], (one) => ({ ...one, staus: 'closed' }))),
+      issues.update(['a', 1], (one) => (one.body ? DELETE_KEY : { ...one, status: 'closed' })),
+      db.transact((tx) => tx.update(issues, ['a', 1], (one) => ({ ...one, status: 'closed' }))),
+      db.table('t', {
+        schema: typed<{ id: 1 } | { id: 2; at: Date }>(),
+        key: ['id'],
+        indexes: { at: ['at'] },
+      }),
+      db.transact((tx) => tx.update(users, 'ada', (one) => ({ name: one.name, tags: ['a'] }))),
+      db.transact((tx) => tx.update(users, 'ada', () => DELETE_KEY)),
+      users.update('ada', async (one) => ({ ...one, tags: [...one.tags, 'a'] })),
       // @ts-expect-error no such index
       issues.by.title,
       // @ts-expect-error not unique
@@ -177,6 +228,27 @@ describe('a schema', () => {
     await prices.insert({ id: 1, cents: 2 });
     await prices.update(1, (price) => ({ ...price }));
     expect(await prices.by.cents.get(200)).toEqual({ id: 1, cents: 200 });
+  });
+
+  it('derives a field again from a changed one, and transforms no nested one twice', async () => {
+    const { db } = await start();
+    const schema = z
+      .object({ id: z.int(), mail: z.string(), price: Price })
+      .transform((user) => ({ ...user, lower: user.mail.toLowerCase() }));
+    const users = await db.table('u', { schema, key: ['id'], unique: { lower: ['lower'] } });
+    await users.insert({ id: 1, mail: 'Ada', price: { id: 1, cents: 2 } });
+    await users.update(1, (user) => ({ ...user, mail: 'Bob', price: { ...user.price, id: 2 } }));
+    expect(await users.by.lower.get('bob')).toMatchObject({ price: { id: 2, cents: 200 } });
+  });
+
+  it('of an older program drops no nested field of a newer one', async () => {
+    const { db } = await start();
+    const schema = z.object({ id: z.int(), inner: z.object({ a: z.int() }) });
+    await (await db.table('t', { key: ['id'] })).insert({ id: 1, inner: { a: 1, b: 2 } });
+    const old = await db.table('t', { schema, key: ['id'] });
+    await old.put((await old.get(1))!);
+    await old.update(1, (one) => ({ ...one, inner: { ...one.inner, a: 3 } }));
+    expect(await old.get(1)).toEqual({ id: 1, inner: { a: 3, b: 2 } });
   });
 
   it('of an older program drops no field of a newer one', async () => {

@@ -122,6 +122,8 @@ it('refuses calls after its end, an async update, and a table of another client'
   await expect(db.transact((tx) => tx.update('key', change))).rejects.toMatchObject(INVALID);
   const foreign = cluster.newClient().transact((tx) => tx.insert(issues, issue(1)));
   await expect(foreign).rejects.toMatchObject(INVALID);
+  const byIndex = db.transact((tx) => tx.del(issues.by.slug as never as typeof issues, ['a', 1]));
+  await expect(byIndex).rejects.toThrow('not the index "slug"');
 });
 
 it('gives up after its timeout, and if its lock is lost', async () => {
@@ -133,6 +135,10 @@ it('gives up after its timeout, and if its lock is lost', async () => {
   const began = world.now;
   await expect(db.transact(doomed, { timeoutMs: 300 })).rejects.toThrow('the key "key"');
   expect(world.now - began).toBeLessThan(1_000);
+  const controller = new AbortController();
+  const endless = db.transact(() => new Promise(() => {}), { signal: controller.signal });
+  controller.abort();
+  await expect(endless).rejects.toMatchObject({ code: 'DLE_ABORTED' });
   const lock = await db.lock('l');
   await lock.release();
   await expect(db.transact((tx) => tx.del('key'), { whileHeld: lock })).rejects.toMatchObject({

@@ -1,9 +1,10 @@
 import { DleError, equalBytes } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
+import { latin1, untilAborted } from '@dle/common/internal';
 import type { Condition, Operation } from '@dle/protocol';
 import type { CallLimits } from '../base/client-options.js';
 import { describeDuration } from '../base/duration.js';
 import { BACKOFFS, backOff } from '../base/retry.js';
+import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
 import { readEntries } from './reads.js';
 import type { UpdateOrder, UpdateTurn } from './update-order.js';
@@ -56,7 +57,7 @@ export class Transactor {
  */
 class Attempts implements WorkspaceComponents {
   readonly #components: TransactorComponents;
-  readonly #limits: CallLimits;
+  readonly limits: CallLimits;
   readonly #requirements: readonly Requirement[];
   #turn: { readonly key: Uint8Array; readonly taken: Promise<UpdateTurn> } | undefined;
   #isOver = false;
@@ -67,7 +68,7 @@ class Attempts implements WorkspaceComponents {
     requirements: readonly Requirement[],
   ) {
     this.#components = components;
-    this.#limits = limits;
+    this.limits = limits;
     this.#requirements = requirements;
   }
 
@@ -80,8 +81,8 @@ class Attempts implements WorkspaceComponents {
         const workspace = new Workspace(this, known);
         const outcome = await this.#attempt(work, workspace);
         if ('result' in outcome) return outcome;
-        deadline ??= clock.now() + this.#limits.timeoutMs;
-        if (clock.now() >= deadline) throw tooManyConflicts(this.#limits, attempts, outcome);
+        deadline ??= clock.now() + this.limits.timeoutMs;
+        if (clock.now() >= deadline) throw tooManyConflicts(this.limits, attempts, outcome);
         // A wrong assumption is no sign that others want the key.
         if (!outcome.isAssumed) await this.#contend(outcome.key, attempts);
         const keys = workspace.tested().map(({ key }) => key);
@@ -96,7 +97,7 @@ class Attempts implements WorkspaceComponents {
 
   /** The leader's lease is enough, because the commit tests each read. */
   read(keys: readonly Uint8Array[]): Promise<readonly Fact[]> {
-    const { timeoutMs, signal } = this.#limits;
+    const { timeoutMs, signal } = this.limits;
     return readEntries(this.#components.calls, keys, { timeoutMs, signal, level: 'lease' });
   }
 
@@ -113,12 +114,13 @@ class Attempts implements WorkspaceComponents {
     const { writes } = this.#components;
     let result: Result;
     try {
-      result = await work(workspace);
+      result = await untilAborted(this.limits.signal, work(workspace));
     } catch (thrown) {
+      if (this.limits.signal?.aborted === true) throw closedError(false, this.limits.signal);
       // The error may come from reads of different moments, so it counts only if they are current.
       const tested = workspace.tested();
       if (tested.length === 0) throw thrown;
-      const { failed } = await writes.commit(tested.map(testOf), [], this.#limits);
+      const { failed } = await writes.commit(tested.map(testOf), [], this.limits);
       if (failed === undefined) throw thrown;
       return tested[failed]!;
     }
@@ -127,7 +129,7 @@ class Attempts implements WorkspaceComponents {
     const conditions = required.map(({ condition }) => condition).concat(tested.map(testOf));
     const changes = required.flatMap(({ operations }) => operations).concat(workspace.changes());
     if (conditions.length + changes.length === 0) return { result, revision: 0 };
-    const { revision, failed } = await writes.commit(conditions, changes, this.#limits);
+    const { revision, failed } = await writes.commit(conditions, changes, this.limits);
     if (failed === undefined) return { result, revision };
     if (failed < required.length) throw required[failed]!.error();
     return tested[failed - required.length]!;
@@ -140,13 +142,13 @@ class Attempts implements WorkspaceComponents {
       await this.#takeTurn(key);
       if (attempts === 1) return;
     }
-    if (await (await this.#turn!.taken).extend(this.#limits)) return;
+    if (await (await this.#turn!.taken).extend(this.limits)) return;
     const { components } = this.#components.calls;
-    await backOff(components, BACKOFFS.conflict, attempts, this.#limits.signal);
+    await backOff(components, BACKOFFS.conflict, attempts, this.limits.signal);
   }
 
   async #takeTurn(key: Uint8Array): Promise<void> {
-    this.#turn = { key, taken: this.#components.turns.take(key, this.#limits.signal) };
+    this.#turn = { key, taken: this.#components.turns.take(key, this.limits.signal) };
     await this.#turn.taken;
   }
 

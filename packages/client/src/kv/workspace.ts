@@ -7,6 +7,7 @@ import {
   type Operation,
 } from '@dle/protocol';
 import { checkValueLength } from '@dle/protocol/internal';
+import type { CallLimits } from '../base/client-options.js';
 
 /** What is known or assumed of a stored key. */
 export type Fact = Omit<FoundEntry, 'key'>;
@@ -61,6 +62,7 @@ export class Cell {
 }
 
 export interface WorkspaceComponents {
+  readonly limits: CallLimits;
   /** Reads keys at one revision. */
   readonly read: (keys: readonly Uint8Array[]) => Promise<readonly Fact[]>;
   /** Returns a promise if the transaction should wait for its turn at this key. */
@@ -122,9 +124,8 @@ export class Workspace {
     return cell;
   }
 
-  /** Returns a promise if the attempt has to wait for its turn to change `key`. */
-  queue(key: Uint8Array): Promise<void> | undefined {
-    return this.#components.queue(key, true);
+  get limits(): CallLimits {
+    return this.#components.limits;
   }
 
   tested(): Cell[] {

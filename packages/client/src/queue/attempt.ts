@@ -3,7 +3,7 @@ import { describeDuration } from '../base/duration.js';
 import { areJobsTraced, traceJob } from '../base/tracing.js';
 import type { OperationsIn, Spaces } from '../kv/space-txn.js';
 import type { TxnOperation } from '../kv/txn.js';
-import type { TransactionWork, TransactOptions } from '../transact/transaction.js';
+import type { Transaction, TransactionWork, TransactOptions } from '../transact/transaction.js';
 import { fixedChanges } from './done-changes.js';
 
 /** The second argument of a job handler. */
@@ -125,7 +125,12 @@ async function callHandler(
     },
     transact: async (work, options) => {
       checkOpen();
-      const committed = commit(work, options, changes);
+      const inTime = async (tx: Transaction) => {
+        const result = await work(tx);
+        if (isCut()) throw lateDoneError(id, controller.signal);
+        return result;
+      };
+      const committed = commit(inTime, options, changes);
       committing = committed;
       try {
         const result = await committed;

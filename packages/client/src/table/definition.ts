@@ -7,6 +7,8 @@ import { encodePart, refuse } from './tuples.js';
 import type { TableDefinition } from './types.js';
 
 export const TABLES = 'table/';
+/** This tells a definition from another value under its key. */
+export const DEFINITION_START = '{"format":';
 const FORMAT = 1;
 const MAX_NAME_LENGTH = 200;
 

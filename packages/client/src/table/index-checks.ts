@@ -93,7 +93,7 @@ export async function checkEntries(workspace: Workspace, batch: Batch): Promise<
   const { keys, given, records } = table;
   const index = table.indexIn(table.definitionIn(workspace), batch.index);
   const isRight = (entry: Uint8Array, value: Uint8Array | undefined): boolean => {
-    const record = value && records.decode(entry, value);
+    const record = value && records.decodeIfRecord(value);
     return record !== undefined && keys.storedEntryOf(record, index, given.key) === toText(entry);
   };
   const links = { prefix: keys.records, guard: keys.definition, revision: table.revision };

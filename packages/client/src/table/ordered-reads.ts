@@ -10,7 +10,7 @@ import type { IndexDefinition } from './definition.js';
 import type { IndexBuilds } from './index-builds.js';
 import type { Fields } from './records.js';
 import type { StoredTable } from './stored-table.js';
-import { encodeTuple, typeBoundsOf } from './tuples.js';
+import { encodeTuple, NULL_PART, typeBoundsOf } from './tuples.js';
 import type { Bounds } from './types.js';
 
 /** Options of `count` in a table or an index. */
@@ -45,7 +45,6 @@ const COUNT: OptionNames<TableCountOptions<unknown>> = { ...BOUNDS, limit: true,
 const RANGE: OptionNames<TableRangeOptions<unknown>> = { ...COUNT, reverse: true };
 const PAGE: OptionNames<PageOptions<unknown>> = { ...RANGE, after: true };
 const PAGE_RECORDS = 50;
-const NULL_PART: string = encodeTuple([null], 'null');
 const CHANGED: unique symbol = Symbol('changed');
 const CURSOR = { alphabet: 'base64url', omitPadding: true } as const;
 

@@ -1,13 +1,13 @@
-import { inspect } from 'node:util';
-import { concatBytes, DELETE_KEY, DleError, equalBytes, isDleError, toText } from '@dle/common';
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { concatBytes, DELETE_KEY, DleError, equalBytes } from '@dle/common';
 import type { Lifetime } from '@dle/protocol';
 import { keyOf, transientKeyOf } from '../base/bytes.js';
 import { ABSENT, ANY_REVISION, type Cell, type Workspace } from '../kv/workspace.js';
 import { type IndexDefinition, isExclusive } from './definition.js';
 import type { IndexBuilds } from './index-builds.js';
-import { type Fields, keepUnchanged } from './records.js';
+import type { Checked, Fields } from './records.js';
 import type { StoredTable } from './stored-table.js';
-import { decodeTuple } from './tuples.js';
+import { NULL_PART } from './tuples.js';
 
 /** The work of one call in a transaction. Its reads have begun. */
 type Step<Result> = () => Promise<Result>;
@@ -31,50 +31,56 @@ export class RecordWrites {
     this.#builds = builds;
   }
 
+  /** @throws DleError `DLE_INVALID_ARGUMENT` */
+  encodeKey(key: unknown): string {
+    return this.#table.encodeWhole(key, this.#table.given.key);
+  }
+
   get(workspace: Workspace, key: unknown, index: string | undefined): Step<Fields | undefined> {
     if (index !== undefined) return this.#getBy(workspace, key, index);
-    const { cell } = this.#placeAt(workspace, key);
+    const { cell } = this.#place(workspace, this.encodeKey(key));
     const loaded = workspace.load(cell);
     return () => loaded.then(() => this.#forProgram(cell));
   }
 
-  /** `isAlone`: the transaction has no other call, and keeps its order with those on this key. */
-  insert(workspace: Workspace, input: unknown, lifetime: Lifetime, isAlone = false): Step<Fields> {
-    return this.#withChecked(input, (record) => {
-      const place = this.#placeOf(workspace, record);
-      const turn = isAlone ? workspace.queue(place.cell.key) : undefined;
-      return async () => {
-        if (turn !== undefined) await turn;
-        if (workspace.assume(place.cell, ABSENT).read() !== undefined) {
-          throw this.#taken(undefined, place.key, record);
-        }
-        this.#replace(workspace, place, undefined, record, lifetime);
-        return record;
-      };
-    });
+  /** Checks a record of a program. With an asynchronous schema, the reads begin with the step. */
+  withChecked(input: unknown, prepare: (checked: Checked) => Step<Fields>): Step<Fields> {
+    const checked = this.#table.records.check(input);
+    if (!(checked instanceof Promise)) return prepare(checked);
+    checked.catch(() => {});
+    return async () => prepare(await checked)();
   }
 
-  put(workspace: Workspace, input: unknown, lifetime: Lifetime, isAlone = false): Step<Fields> {
-    return this.#withChecked(input, (record) => {
-      const place = this.#placeOf(workspace, record);
-      const loaded = workspace.load(place.cell, isAlone);
-      return async () => {
-        await loaded;
-        const before = this.#replaceable(place.cell);
-        if (before !== undefined) keepUnchanged(record, input as Fields, before, false);
-        this.#replace(workspace, place, before, record, lifetime);
-        return record;
-      };
-    });
+  insert(workspace: Workspace, { record }: Checked, lifetime: Lifetime): Step<Fields> {
+    const place = this.#placeOf(workspace, record);
+    return async () => {
+      if (workspace.assume(place.cell, ABSENT).read() !== undefined) {
+        throw this.#taken(undefined, record);
+      }
+      this.#replace(workspace, place, undefined, record, lifetime);
+      return record;
+    };
+  }
+
+  put(workspace: Workspace, checked: Checked, lifetime: Lifetime): Step<Fields> {
+    const place = this.#placeOf(workspace, checked.record);
+    const loaded = workspace.load(place.cell);
+    return async () => {
+      await loaded;
+      const before = this.#replaceable(place.cell);
+      const record = before ? this.#table.records.afterPut(checked, before) : checked.record;
+      this.#replace(workspace, place, before, record, lifetime);
+      return record;
+    };
   }
 
   update(
     workspace: Workspace,
-    key: unknown,
+    key: string,
     change: (record: Fields) => unknown,
     lifetime: Lifetime,
   ): Step<Fields | undefined> {
-    const place = this.#placeAt(workspace, key);
+    const place = this.#place(workspace, key);
     const loaded = workspace.load(place.cell, true);
     return async () => {
       await loaded;
@@ -85,21 +91,21 @@ export class RecordWrites {
       // Decoded again, because the function may have changed its argument.
       const before = this.#replaceable(place.cell)!;
       if (input === undefined) throw this.#invalid('return the new record, or DELETE_KEY');
-      const record = input === DELETE_KEY ? undefined : await records.check(input);
-      if (record !== undefined) {
-        keepUnchanged(record, input as Fields, before, true);
-        if (keys.keyIn(record, given.key) !== place.key) {
-          throw this.#invalid('the key cannot change: use del and insert in one transaction');
-        }
+      const record =
+        input === DELETE_KEY
+          ? undefined
+          : await records.afterUpdate(await records.check(input), before);
+      if (record !== undefined && keys.keyIn(record, given.key) !== place.key) {
+        throw this.#invalid('the key cannot change: use del and insert in one transaction');
       }
       this.#replace(workspace, place, before, record, lifetime);
       return record;
     };
   }
 
-  del(workspace: Workspace, key: unknown, isAlone = false): Step<boolean> {
-    const place = this.#placeAt(workspace, key);
-    const loaded = workspace.load(place.cell, isAlone);
+  del(workspace: Workspace, key: string): Step<boolean> {
+    const place = this.#place(workspace, key);
+    const loaded = workspace.load(place.cell);
     return () => loaded.then(() => this.remove(workspace, place));
   }
 
@@ -114,15 +120,15 @@ export class RecordWrites {
     const table = this.#table;
     const { fields, isUnique } = table.indexIn(table.given, name);
     const text = table.keys.entries(name) + table.encodeWhole(values, fields);
-    if (!isUnique) {
-      const message = `table "${table.keys.name}": a transaction can read only by a unique index, and "${name}" is none`;
+    if (!isUnique || text.includes(NULL_PART)) {
+      const message = `table "${table.keys.name}": a transaction can read by "${name}" only if that index is unique, and no value is null`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     const entry = workspace.cell(keyOf(text));
     return async () => {
       // The commit then fails its test of the definition, and the next attempt has the whole index.
       if (table.indexIn(table.definitionIn(workspace), name).state !== 'ready') {
-        await this.#builds.ready(name, undefined);
+        await this.#builds.ready(name, workspace.limits);
       }
       await workspace.load(entry);
       const key = entry.read();
@@ -131,18 +137,6 @@ export class RecordWrites {
       await workspace.load(cell);
       return this.#forProgram(cell);
     };
-  }
-
-  /** With an asynchronous schema, the reads begin only when the step does. */
-  #withChecked(input: unknown, prepare: (record: Fields) => Step<Fields>): Step<Fields> {
-    const record = this.#table.records.check(input);
-    if (!(record instanceof Promise)) return prepare(record);
-    record.catch(() => {});
-    return async () => prepare(await record)();
-  }
-
-  #placeAt(workspace: Workspace, key: unknown): Place {
-    return this.#place(workspace, this.#table.encodeWhole(key, this.#table.given.key));
   }
 
   #placeOf(workspace: Workspace, record: Fields): Place {
@@ -161,15 +155,9 @@ export class RecordWrites {
     return value && records.withDefaults(records.decode(cell.key, Buffer.from(value)));
   }
 
-  /** Returns the stored record. A value that is no record has no entries, and can be replaced. */
   #replaceable(cell: Cell): Fields | undefined {
     const value = cell.read();
-    try {
-      return value && this.#table.records.decode(cell.key, value);
-    } catch (thrown) {
-      if (isDleError(thrown, 'DLE_FORMAT')) return undefined;
-      throw thrown;
-    }
+    return value && this.#table.records.decodeIfRecord(value);
   }
 
   /** Changes a record and its entries. If it throws, it has changed nothing. */
@@ -182,7 +170,7 @@ export class RecordWrites {
   ): void {
     const { keys, records } = this.#table;
     const definition = this.#table.definitionIn(workspace);
-    const value = after && records.encode(key, after);
+    const value = after && records.encode(after);
     const link = transientKeyOf(key);
     const isNewLifetime = typeof lifetime === 'number' || (lifetime !== 'keep' && cell.expires);
     const removed: Cell[] = [];
@@ -190,6 +178,9 @@ export class RecordWrites {
     for (const index of definition.indexes) {
       if (index.state === 'dropping') continue;
       const old = before && keys.storedEntryOf(before, index, definition.key);
+      // A record that has never fitted into a new index stops its build, and not its own writes.
+      const isUnfit = index.state === 'building' && old === undefined;
+      if (isUnfit && before && after && hasSameValues(before, after, index)) continue;
       const next = after && keys.entryOf(after, index, definition.key);
       // A build then finds the entry of a busy record, and does not conflict with its writers.
       if (next === old && !isNewLifetime && index.state === 'ready') continue;
@@ -200,13 +191,12 @@ export class RecordWrites {
         const owner = isExclusive(before!, index) ? workspace.assume(entry, own).read() : link;
         if (owner === undefined || equalBytes(owner, link))
           (next === old ? added : removed).push(entry);
+        else if (next === old && index.state === 'ready') throw this.#taken(index, after!);
       }
       if (next === undefined || next === old) continue;
       const entry = workspace.cell(keys.bytesOf(next, `an entry of "${index.name}"`));
       const owner = isExclusive(after!, index) ? workspace.assume(entry, ABSENT).read() : undefined;
-      if (owner !== undefined && !equalBytes(owner, link)) {
-        throw this.#taken(index, toText(owner) ?? '', after!);
-      }
+      if (owner !== undefined && !equalBytes(owner, link)) throw this.#taken(index, after!);
       added.push(entry);
     }
     if (value === undefined) cell.del();
@@ -216,14 +206,13 @@ export class RecordWrites {
     for (const entry of added) entry.put(link, shared);
   }
 
-  #taken(index: IndexDefinition | undefined, owner: string, record: Fields): DleError {
+  #taken(index: IndexDefinition | undefined, record: Fields): DleError {
     const { keys, given } = this.#table;
     const fields = index?.fields ?? given.key;
     const values = fields.map((name) => `${name} ${inspect(record[name])}`).join(', ');
     const where = index === undefined ? 'its key' : `the unique index "${index.name}"`;
     const message = `table "${keys.name}": another record has ${values} in ${where}`;
-    const key = inspect(decodeTuple(owner));
-    const details = { table: keys.name, ...(index && { index: index.name }), key };
+    const details = { table: keys.name, ...(index && { index: index.name }) };
     return new DleError('DLE_DUPLICATE', message, { details });
   }
 
@@ -233,4 +222,8 @@ export class RecordWrites {
       `table "${this.#table.keys.name}": update: ${advice}`,
     );
   }
+}
+
+function hasSameValues(one: Fields, other: Fields, { fields }: IndexDefinition): boolean {
+  return fields.every((name) => isDeepStrictEqual(one[name], other[name]));
 }

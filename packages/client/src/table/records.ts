@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Codec, DleError } from '@dle/common';
-import { TypedRecords } from '@dle/common/internal';
+import { type Codec, DleError, type StoredBytes } from '@dle/common';
 import { transientValueOf } from '../base/bytes.js';
 import { msgpack } from '../msgpack.js';
 import type { Schema, SchemaIssue, SchemaResult } from './types.js';
@@ -9,6 +8,13 @@ export type Fields = Record<string, unknown>;
 
 const ANY_RECORD: Schema = { '~standard': { validate: (value) => ({ value }) } };
 
+/** A record that a program has given, in a form that the program can no longer change. */
+export interface Checked {
+  readonly record: Fields;
+  /** The fields that the program has given, of which the schema may have dropped some. */
+  readonly input: Fields;
+}
+
 /** Returns a schema for a table that only gives the type `Row`, and checks nothing. */
 export function typed<Row extends object>(): Schema<Row> {
   return ANY_RECORD as Schema<Row>;
@@ -16,19 +22,19 @@ export function typed<Row extends object>(): Schema<Row> {
 
 /**
  * Checks, encodes and decodes the records of a table. What the schema returns is stored, and no
- * stored field passes through its transformations a second time.
+ * read or update passes a stored field through its transformations a second time.
  */
 export class Records {
   /** Decodes a record for the application. */
   readonly codec: Codec<Fields>;
   readonly #table: string;
   readonly #schema: Schema['~standard'];
-  readonly #stored: TypedRecords<Fields>;
+  readonly #stored: Codec<unknown> = msgpack();
   /** An asynchronous schema may ask other systems, so reads leave it out. */
   #fillsDefaults: boolean;
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
-  constructor(table: string, prefix: string, schema: Schema<unknown, unknown> = ANY_RECORD) {
+  constructor(table: string, schema: Schema<unknown, unknown> = ANY_RECORD) {
     if (typeof schema?.['~standard']?.validate !== 'function') {
       const message = `table "${table}": schema must be a Standard Schema, such as one of Zod, or typed()`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
@@ -36,30 +42,69 @@ export class Records {
     this.#table = table;
     this.#schema = schema['~standard'];
     this.#fillsDefaults = schema !== ANY_RECORD;
-    const { encode, decode } = msgpack<Fields>();
-    const decodeObject = (value: Uint8Array): Fields => {
-      const record = decode(value);
-      if (isObject(record)) return record;
-      throw new Error('it is no record');
+    this.codec = {
+      encode: (record) => this.encode(record),
+      decode: (value) => this.withDefaults(this.#decode(value)),
     };
-    this.#stored = new TypedRecords(prefix, { encode, decode: decodeObject });
-    this.codec = { encode, decode: (value) => this.withDefaults(decodeObject(value)) };
   }
 
   /** Returns the record to store for `input`. @throws DleError `DLE_INVALID_ARGUMENT` */
-  check(input: unknown): Fields | Promise<Fields> {
+  check(input: unknown): Checked | Promise<Checked> {
     const result = this.#schema.validate(input);
-    return isPending(result) ? result.then((late) => this.#accept(late)) : this.#accept(result);
+    if (!isPending(result)) return this.#accept(result, input);
+    return result.then((late) => this.#accept(late, input));
   }
 
-  /** `key` names the record in an error. @throws DleError `DLE_INVALID_ARGUMENT` */
-  encode(key: string, record: Fields): Uint8Array {
-    return transientValueOf(this.#stored.encode(key, record));
+  /**
+   * Returns the record for a `put`, with the stored fields that the schema has dropped although the
+   * program has left them as they were. They belong to a newer program.
+   */
+  afterPut({ record, input }: Checked, stored: Fields): Fields {
+    return merged(record, input, stored, undefined);
   }
 
-  /** Returns the record as it is stored. @throws DleError `DLE_FORMAT` */
+  /**
+   * Like `afterPut`. A field that the program has left as it was also keeps its value if the schema
+   * would change the stored record in that field. Otherwise the schema has derived it from others.
+   */
+  async afterUpdate(checked: Checked, stored: Fields): Promise<Fields> {
+    const { record, input } = checked;
+    if (this.#schema === ANY_RECORD['~standard'] || isDeepStrictEqual(record, input)) return record;
+    const again = await Promise.try(() => this.#schema.validate(structuredClone(stored))).catch(
+      () => undefined,
+    );
+    const isValid = again !== undefined && again.issues === undefined;
+    return merged(record, input, stored, isValid ? (again.value as Fields) : undefined);
+  }
+
+  /** @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_VALUE_TOO_LARGE` */
+  encode(record: Fields): Uint8Array {
+    let encoded: Uint8Array | string;
+    try {
+      encoded = this.#stored.encode(record);
+    } catch (cause) {
+      throw this.#invalid(messageOf(cause), cause);
+    }
+    return transientValueOf(encoded);
+  }
+
+  /** Returns the record as it is stored under the whole `key`. @throws DleError `DLE_FORMAT` */
   decode(key: string | Uint8Array, value: Uint8Array): Fields {
-    return this.#stored.decode(key, value)!;
+    try {
+      return this.#decode(value);
+    } catch (cause) {
+      const message = `table "${this.#table}": "${Buffer.from(key)}" has no record: ${messageOf(cause)}`;
+      throw new DleError('DLE_FORMAT', message, { cause });
+    }
+  }
+
+  /** Returns undefined for a value that is no record. It has no entries, and can be replaced. */
+  decodeIfRecord(value: Uint8Array): Fields | undefined {
+    try {
+      return this.#decode(value);
+    } catch {
+      return undefined;
+    }
   }
 
   /** Adds the fields that a stored record lacks, and for which the schema has a default. */
@@ -82,31 +127,44 @@ export class Records {
     return record;
   }
 
-  #accept(result: SchemaResult<unknown>): Fields {
-    // The copy keeps the record from changing between its call and the commit.
-    if (result.issues === undefined && isObject(result.value)) return { ...result.value };
-    const why = result.issues?.map(describeIssue).join('; ') ?? 'it must be a plain object';
+  #decode(value: Uint8Array): Fields {
+    const record = this.#stored.decode(value as StoredBytes);
+    if (isObject(record)) return record;
+    throw new Error('the value is no object');
+  }
+
+  #accept(result: SchemaResult<unknown>, input: unknown): Checked {
+    if (result.issues !== undefined) {
+      throw this.#invalid(result.issues.map(describeIssue).join('; '), result.issues);
+    }
+    if (!isObject(result.value)) throw this.#invalid('it must be a plain object', undefined);
+    return { record: this.#decode(this.encode(result.value)), input: { ...(input as Fields) } };
+  }
+
+  #invalid(why: string, cause: unknown): DleError {
     const message = `table "${this.#table}": the record is invalid: ${why}`;
-    throw new DleError('DLE_INVALID_ARGUMENT', message, { cause: result.issues });
+    return new DleError('DLE_INVALID_ARGUMENT', message, { cause });
   }
 }
 
-/**
- * Gives `record`, the checked form of `input`, the fields of `stored` that `input` has left as they
- * were. The schema of an older program drops the fields of a newer one. In an update, it would also
- * transform a field a second time.
- */
-export function keepUnchanged(
-  record: Fields,
-  input: Fields,
-  stored: Fields,
-  isUpdate: boolean,
-): void {
+/** `again`: what the schema makes of `stored`. Without it, only dropped fields are kept. */
+function merged(record: Fields, input: Fields, stored: Fields, again: Fields | undefined): Fields {
+  const result = { ...record };
   for (const name in stored) {
-    const value = stored[name];
-    if (record[name] === value || (!isUpdate && Object.hasOwn(record, name))) continue;
-    if (isDeepStrictEqual(input[name], value)) record[name] = value;
+    const [next, given, old, twice] = [record[name], input[name], stored[name], again?.[name]];
+    if (next === old) continue;
+    if (isObject(next) && isObject(given) && isObject(old)) {
+      result[name] = merged(next, given, old, isObject(twice) ? twice : undefined);
+    } else if (isDeepStrictEqual(given, old)) {
+      const isUnstable = again !== undefined && !isDeepStrictEqual(twice, old);
+      if (isUnstable || (again === undefined && next === undefined)) result[name] = old;
+    }
   }
+  return result;
+}
+
+function messageOf(thrown: unknown): string {
+  return Error.isError(thrown) ? thrown.message : String(thrown);
 }
 
 function isPending<Result>(result: Result | Promise<Result>): result is Promise<Result> {

@@ -14,6 +14,7 @@ import {
   isSameList,
   type TableKeys,
 } from './definition.js';
+import type { RecordOrder } from './record-order.js';
 import type { Records } from './records.js';
 import { encodeTuple } from './tuples.js';
 
@@ -21,6 +22,8 @@ export interface TableComponents {
   readonly client: KvCalls;
   readonly calls: Calls;
   readonly transactor: Transactor;
+  /** By the name of the table. */
+  readonly orders: Map<string, RecordOrder>;
 }
 
 /**

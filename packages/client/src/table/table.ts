@@ -1,8 +1,13 @@
-import { checkOptions, type DELETE_KEY, type OptionNames } from '@dle/common';
-import type { Lifetime } from '@dle/protocol';
-import { CALL_OPTIONS, type CallOptions, type ReadOptions } from '../base/client-options.js';
+import { checkOptions, type OptionNames } from '@dle/common';
+import {
+  CALL_OPTIONS,
+  type CallLimits,
+  type CallOptions,
+  type ReadOptions,
+} from '../base/client-options.js';
 import { mapped } from '../base/one-by-one.js';
 import { type Written, writtenWith } from '../base/written.js';
+import type { Transacted } from '../kv/transactor.js';
 import type { Workspace } from '../kv/workspace.js';
 import { lifetimeOf } from '../sessions/write-options.js';
 import { Space } from '../space.js';
@@ -16,11 +21,21 @@ import {
   type TableCountOptions,
   type TableRangeOptions,
 } from './ordered-reads.js';
+import { RecordOrder } from './record-order.js';
 import { RecordWrites } from './record-writes.js';
-import type { Fields } from './records.js';
+import type { Checked, Fields } from './records.js';
 import type { StoredTable } from './stored-table.js';
 import { decodeTuple } from './tuples.js';
-import type { KeyOf, Next, Prefix, TtlOptions, Tuple, TupleOf } from './types.js';
+import type {
+  Changed,
+  KeyOf,
+  Next,
+  OnlyFields,
+  Prefix,
+  TtlOptions,
+  Tuple,
+  TupleOf,
+} from './types.js';
 
 /** Options of the writes of a table. */
 export interface RecordOptions extends TtlOptions, CallOptions {}
@@ -137,6 +152,7 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
   readonly #table: StoredTable;
   readonly #builds: IndexBuilds;
   readonly #space: Space<Fields>;
+  readonly #order: RecordOrder;
 
   /** @internal */
   constructor(table: StoredTable, builds: IndexBuilds) {
@@ -148,6 +164,8 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
     this.#table = table;
     this.#builds = builds;
     this.#space = new Space(components.client, keys.records, records.codec);
+    const { clock } = components.calls.components;
+    this.#order = components.orders.getOrInsert(keys.name, new RecordOrder(clock));
     const indexes = given.indexes.map(({ name, isUnique }) => [
       name,
       new TableIndex(new OrderedReads(table, builds, name), writes, name, isUnique),
@@ -158,9 +176,9 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
   /** Resolves with the record, or with `undefined`. */
   async get(key: KeyOf<Key>, options?: ReadOptions): Promise<Row | undefined> {
     const { components, keys, records } = this.#table;
-    const text = this.#encode(key);
-    const value = await components.client.get(keys.records + text, options);
-    return value && (records.withDefaults(records.decode(text, value)) as Row);
+    const whole = keys.records + this.#encode(key);
+    const value = await components.client.get(whole, options);
+    return value && (records.withDefaults(records.decode(whole, value)) as Row);
   }
 
   /** Resolves with the record of each key, all as of one moment. */
@@ -171,39 +189,46 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
 
   /** Adds a record. Fails with `DLE_DUPLICATE` if its key is taken. */
   insert(record: Input, options?: RecordOptions): Promise<Written & { value: Row }> {
-    return this.#write('insert', options, 'unlimited', (workspace, lifetime) =>
-      this.records().insert(workspace, record, lifetime, true)(),
-    );
+    return this.#store('insert', record, options);
   }
 
   /** Stores a record, and replaces an earlier one with its key. */
   put(record: Input, options?: RecordOptions): Promise<Written & { value: Row }> {
-    return this.#write('put', options, 'unlimited', (workspace, lifetime) =>
-      this.records().put(workspace, record, lifetime, true)(),
-    );
+    return this.#store('put', record, options);
   }
 
   /**
    * Replaces a record by the result of `change`, or deletes it for `DELETE_KEY`. After a conflict,
-   * `change` is called again. If there is no such record, it is not called, and `value` is undefined.
+   * `change` is called again. Without such a record, it is not called, and `value` is undefined.
    */
-  update(
+  update<Change extends (record: Row) => Changed<Input> | Promise<Changed<Input>>>(
     key: KeyOf<Key>,
-    change: (record: Row) => Input | typeof DELETE_KEY | Promise<Input | typeof DELETE_KEY>,
+    change: Change & NoInfer<OnlyFields<Change, Row | Input>>,
     options?: RecordOptions,
   ): Promise<Written & { value: Row | undefined }> {
-    return this.#write('update', options, 'keep', (workspace, lifetime) =>
-      this.records().update(workspace, key, change as (record: Fields) => unknown, lifetime)(),
-    );
+    return this.#write('update', options, RECORD_OPTIONS, async (limits) => {
+      const lifetime = lifetimeOf(options ?? {}, 'keep');
+      const text = this.#encode(key);
+      const { result, revision } = await this.#order.run(text, limits, (leave) => {
+        const call = (record: Fields): unknown => {
+          const next = change(record as Row);
+          // The function may wait for another write of this record.
+          if (next instanceof Promise) leave();
+          return next;
+        };
+        return this.#commit((one) => this.records().update(one, text, call, lifetime), limits);
+      });
+      return writtenWith(revision, { value: result as Row | undefined });
+    });
   }
 
   /** Deletes a record. */
   del(key: KeyOf<Key>, options?: CallOptions): Promise<Written & { existed: boolean }> {
-    const { calls, transactor } = this.#table.components;
-    return calls.runWrite('table.del', this.name, options, async () => {
-      checkOptions(options, CALL_OPTIONS, 'del');
-      const work = (workspace: Workspace) => this.records().del(workspace, key, true)();
-      const { result, revision } = await transactor.run(work, calls.limits(options));
+    return this.#write('del', options, CALL_OPTIONS, async (limits) => {
+      const text = this.#encode(key);
+      const { result, revision } = await this.#order.run(text, limits, () =>
+        this.#commit((workspace) => this.records().del(workspace, text), limits),
+      );
       return writtenWith(revision, { existed: result });
     });
   }
@@ -246,7 +271,7 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
     return deleted;
   }
 
-  /** Deletes the table with its records and indexes. Programs that have it open can no longer write. */
+  /** Deletes the table with its records and indexes. Writes then fail until it is created again. */
   async drop(options?: CallOptions): Promise<void> {
     const { keys, components } = this.#table;
     const empty = { range: { prefix: keys.records }, absent: true } as const;
@@ -303,22 +328,46 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
   }
 
   #encode(key: unknown): string {
-    return this.#table.encodeWhole(key, this.#table.given.key);
+    return this.records().encodeKey(key);
   }
 
-  #write<Value>(
-    name: string,
+  #store(
+    name: 'insert' | 'put',
+    input: Input,
     options: RecordOptions | undefined,
-    usual: 'keep' | 'unlimited',
-    work: (workspace: Workspace, lifetime: Lifetime) => Promise<unknown>,
-  ): Promise<Written & { value: Value }> {
-    const { calls, transactor } = this.#table.components;
-    return calls.runWrite(`table.${name}`, this.name, options, async () => {
-      checkOptions(options, RECORD_OPTIONS, name);
-      const lifetime = lifetimeOf(options ?? {}, usual);
-      const attempt = (workspace: Workspace) => work(workspace, lifetime);
-      const { result, revision } = await transactor.run(attempt, calls.limits(options));
-      return writtenWith(revision, { value: result as Value });
+  ): Promise<Written & { value: Row }> {
+    return this.#write(name, options, RECORD_OPTIONS, async (limits) => {
+      const { keys, records, given } = this.#table;
+      const lifetime = lifetimeOf(options ?? {}, 'unlimited');
+      const checking = records.check(input);
+      const keyIn = ({ record }: Checked): string => keys.keyIn(record, given.key);
+      const key = checking instanceof Promise ? checking.then(keyIn) : keyIn(checking);
+      const { result, revision } = await this.#order.run(key, limits, async () => {
+        const checked = await checking;
+        return this.#commit((one) => this.records()[name](one, checked, lifetime), limits);
+      });
+      return writtenWith(revision, { value: result as Row });
     });
+  }
+
+  #write<Options extends CallOptions, Result>(
+    name: string,
+    options: Options | undefined,
+    names: OptionNames<Options>,
+    write: (limits: CallLimits) => Promise<Result>,
+  ): Promise<Result> {
+    const { calls } = this.#table.components;
+    return calls.runWrite(`table.${name}`, this.name, options, () => {
+      checkOptions(options, names, name);
+      return calls.components.keepAlive.hold(write(calls.limits(options)));
+    });
+  }
+
+  /** Runs a transaction of one step. */
+  #commit<Result>(
+    prepare: (workspace: Workspace) => () => Promise<Result>,
+    limits: CallLimits,
+  ): Promise<Transacted<Result>> {
+    return this.#table.components.transactor.run((workspace) => prepare(workspace)(), limits);
   }
 }

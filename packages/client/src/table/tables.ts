@@ -6,6 +6,7 @@ import { CALL_OPTIONS, type CallOptions } from '../base/client-options.js';
 import type { Test } from '../kv/txn.js';
 import {
   checkDefinition,
+  DEFINITION_START,
   type Definition,
   decodeDefinition,
   encodeDefinition,
@@ -37,7 +38,7 @@ export async function openTable(
   const { client, calls } = components;
   const keys = new TableKeys(name);
   const given = checkDefinition(name, definition);
-  const records = new Records(name, keys.records, definition.schema);
+  const records = new Records(name, definition.schema);
   for (let mayBeEmpty = true; ;) {
     const entry = await client.entry(keys.definition, options);
     checkVersion(components);
@@ -79,7 +80,7 @@ export async function findTable(
   if (entry.value === undefined) return undefined;
   const stored = decodeDefinition(keys, entry.value);
   const given = { ...stored, indexes: stored.indexes.filter(({ state }) => state !== 'dropping') };
-  const table = new StoredTable(components, keys, new Records(name, keys.records), given, entry);
+  const table = new StoredTable(components, keys, new Records(name), given, entry);
   return new Table(table, new IndexBuilds(table));
 }
 
@@ -96,7 +97,8 @@ export async function* tableNames({
       slash < 0 ? Buffer.concat([key, Uint8Array.of(0)]) : prefixEnd(key.subarray(0, slash + 1));
     if (slash < 0) continue;
     const name = Buffer.from(key.subarray(TABLES.length, slash)).toString();
-    if (name !== '' && (await client.has(`${TABLES}${name}/definition`))) yield name;
+    const definition = name === '' ? undefined : await client.get(`${TABLES}${name}/definition`);
+    if (definition?.toString().startsWith(DEFINITION_START)) yield name;
   }
 }
 

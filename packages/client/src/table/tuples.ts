@@ -15,6 +15,9 @@ const MAX_DIGITS = 999;
 const FIRST_ISO_TIME: number = Date.parse('0000-01-01T00:00:00.000Z');
 const LAST_ISO_TIME: number = Date.parse('9999-12-31T23:59:59.999Z');
 
+/** No other part contains this text. */
+export const NULL_PART = '!null ';
+
 /** Returns undefined if `value` is no `KeyPart`. */
 export function encodePart(value: unknown): string | undefined {
   switch (typeof value) {
@@ -27,7 +30,7 @@ export function encodePart(value: unknown): string | undefined {
     case 'boolean':
       return `#${value} `;
     default:
-      if (value === null) return '!null ';
+      if (value === null) return NULL_PART;
       return isDate(value) ? encodeTime(value.getTime()) : undefined;
   }
 }

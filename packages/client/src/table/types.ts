@@ -25,14 +25,17 @@ export interface SchemaIssue {
 }
 
 /** The fields of `Row` that a key or an index can name. */
-type KeyField<Row> = keyof {
-  [Name in keyof Row as unknown extends Row[Name]
+type KeyField<Row> = {
+  [Name in FieldName<Row>]: unknown extends FieldType<Row, Name>
     ? Name
-    : Row[Name] extends KeyPart | undefined
+    : FieldType<Row, Name> extends KeyPart | undefined
       ? Name
-      : never]: true;
-} &
-  string;
+      : never;
+}[FieldName<Row>];
+
+/** These two also cover the fields of only some members of a union. */
+type FieldName<Row> = Row extends unknown ? keyof Row & string : never;
+type FieldType<Row, Name> = Row extends unknown ? Row[Name & keyof Row] : never;
 
 export type FieldList<Row> = readonly KeyField<Row>[];
 export type FieldLists<Row> = Readonly<Record<string, FieldList<Row>>>;
@@ -50,7 +53,7 @@ export interface TableDefinition<Input, Row, Key, Indexes, Unique> {
 }
 
 export type TupleOf<Row, Fields> = {
-  readonly [At in keyof Fields]: Exclude<Row[Fields[At] & keyof Row], undefined>;
+  readonly [At in keyof Fields]: Exclude<FieldType<Row, Fields[At]>, undefined>;
 } extends infer Values extends Tuple
   ? Values
   : never;
@@ -79,8 +82,15 @@ export interface Bounds<Value> {
   readonly lte?: Value | undefined;
 }
 
-/** Returns the new record, or `DELETE_KEY`. */
-export type RecordChange<Row, Input> = (record: Row) => Input | typeof DELETE_KEY;
+/** The new record, or `DELETE_KEY`. */
+export type Changed<Input> = Input | typeof DELETE_KEY;
+
+/** Refuses a function whose result has an unknown field. TypeScript itself allows one there. */
+export type OnlyFields<Change, Known> = Change extends (record: never) => infer Result
+  ? [Exclude<FieldName<Exclude<Awaited<Result>, symbol>>, FieldName<Known>>] extends [never]
+    ? unknown
+    : { readonly unknownField: Exclude<FieldName<Awaited<Result>>, FieldName<Known>> }
+  : never;
 
 /** The time to live of a record or a key in a transaction. */
 export interface TtlOptions {

@@ -17,7 +17,7 @@ import { type HeldLock, heldOf, lifetimeOf } from '../sessions/write-options.js'
 import type { Space } from '../space.js';
 import type { RecordWrites } from '../table/record-writes.js';
 import type { Table, TableIndex } from '../table/table.js';
-import type { KeyOf, RecordChange, TtlOptions, Tuple } from '../table/types.js';
+import type { Changed, KeyOf, OnlyFields, TtlOptions, Tuple } from '../table/types.js';
 import type { Calls } from '../transport/calls.js';
 import { Steps } from './steps.js';
 
@@ -93,7 +93,8 @@ export class Transaction {
     return this.#steps.add(() => {
       if (!hasRecords(table)) throw new DleError('DLE_INVALID_ARGUMENT', 'tx.insert needs a table');
       const lifetime = lifetimeIn(options, 'unlimited');
-      return this.#recordsOf(table).insert(this.#workspace, record, lifetime);
+      const records = this.#writable(table);
+      return records.withChecked(record, (one) => records.insert(this.#workspace, one, lifetime));
     });
   }
 
@@ -116,7 +117,8 @@ export class Transaction {
       const [table, record, recordOptions] = given;
       if (hasRecords(table)) {
         const lifetime = lifetimeIn(recordOptions, 'unlimited');
-        return this.#recordsOf(table).put(workspace, record, lifetime);
+        const records = this.#writable(table);
+        return records.withChecked(record, (one) => records.put(workspace, one, lifetime));
       }
       const [{ key, encode }, value, options] = this.#plainKeyIn(given);
       const [bytes, lifetime] = [transientValueOf(encode(value)), lifetimeIn(options, 'unlimited')];
@@ -128,10 +130,10 @@ export class Transaction {
    * Replaces a record or a value by the result of `change`, which must be synchronous, and resolves
    * with that. For a missing record, `change` is not called.
    */
-  update<Row, Input, Key extends Tuple>(
+  update<Row, Input, Key extends Tuple, Change extends (record: Row) => Changed<Input>>(
     table: AnyTable<Row, Input, Key>,
     key: KeyOf<NoInfer<Key>>,
-    change: NoInfer<RecordChange<Row, Input>>,
+    change: Change & NoInfer<OnlyFields<Change, Row | Input>>,
     options?: TtlOptions,
   ): Promise<Row | undefined>;
   update<Value>(
@@ -157,7 +159,8 @@ export class Transaction {
       const [table, recordKey, recordChange, recordOptions] = given;
       if (hasRecords(table)) {
         const [change, lifetime] = [synchronous(recordChange), lifetimeIn(recordOptions, 'keep')];
-        return this.#recordsOf(table).update(workspace, recordKey, change, lifetime);
+        const records = this.#writable(table);
+        return records.update(workspace, records.encodeKey(recordKey), change, lifetime);
       }
       const [{ key, encode, decode }, unchecked, options] = this.#plainKeyIn(given);
       const [change, lifetime] = [synchronous(unchecked), lifetimeIn(options, 'keep')];
@@ -185,7 +188,10 @@ export class Transaction {
     const workspace = this.#workspace;
     return this.#steps.add<unknown>(() => {
       const [table, recordKey] = given;
-      if (hasRecords(table)) return this.#recordsOf(table).del(workspace, recordKey);
+      if (hasRecords(table)) {
+        const records = this.#writable(table);
+        return records.del(workspace, records.encodeKey(recordKey));
+      }
       const [{ key }] = this.#plainKeyIn(given);
       return () => workspace.cell(key).del();
     });
@@ -201,6 +207,12 @@ export class Transaction {
       const { operation } = queue.adding(job, options);
       return () => void this.#workspace.operations.push(operation);
     });
+  }
+
+  #writable(table: HasRecords): RecordWrites {
+    if (table.indexName === undefined) return this.#recordsOf(table);
+    const message = `a write takes a table and its key, and not the index "${table.indexName}"`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
 
   #recordsOf(table: HasRecords): RecordWrites {

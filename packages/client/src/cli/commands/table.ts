@@ -66,15 +66,15 @@ function checkCommand(
     describe,
     builder: (yargs) =>
       yargs.positional('name', NAME).positional('index', {
-        describe: 'Name of the index [default: all that are whole]',
+        describe: 'Name of the index [default: all]',
         type: 'string',
       }) as unknown as Argv<TableArguments>,
     handler: (options) =>
       withClient(options, async (client) => {
         const table = await tableOf(client, options.name);
-        const whole = (await table.indexes()).filter(({ state }) => state === 'ready');
+        const all = (await table.indexes()).filter(({ state }) => state !== 'dropping');
         for (const index of options.index === undefined
-          ? whole.map(({ name }) => name)
+          ? all.map(({ name }) => name)
           : [options.index]) {
           const report = await table[action](index);
           await print(`${printable(describeReport(report, action === 'rebuild'))}\n`);
