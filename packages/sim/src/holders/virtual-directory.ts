@@ -110,7 +110,11 @@ export class VirtualFolder implements SharedFolder<Socket> {
       isClosed = true;
       void listening.close();
     };
-    return { isInPlace: () => entries.get(name) === entry, close };
+    return {
+      isInPlace: () => entries.get(name) === entry,
+      isTaken: () => entries.has(name),
+      close,
+    };
   }
 
   connect(name: string): Socket {

@@ -16,7 +16,8 @@ export interface KeptSocketsOptions<Socket> {
 
 /**
  * The sockets of a thread. It listens again on a name that is missing: a cleaner of old files may
- * have removed it, or the disk had no space for it.
+ * have removed it, or the disk had no space for it. It leaves a name to another socket, which may
+ * be that of another kernel.
  */
 export class KeptSockets<Socket extends Link> {
   /** Resolves after the first attempt to listen. */
@@ -69,7 +70,7 @@ export class KeptSockets<Socket extends Link> {
     if (!this.#options.mayListen()) return;
     for (const [name, accept] of this.#options.accepts) {
       const before = this.#listeners.get(name);
-      if (before?.isInPlace() === true) continue;
+      if (before?.isTaken() === true) continue;
       const listener = await this.#folder.listen(name, accept);
       if (listener === undefined) continue;
       this.#listeners.set(name, listener);

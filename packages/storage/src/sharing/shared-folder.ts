@@ -15,6 +15,8 @@ export interface FolderListener {
   readonly server?: object | undefined;
   /** Whether its name still leads to it. */
   isInPlace(): boolean;
+  /** Whether its name leads to any socket. */
+  isTaken(): boolean;
   /** Refuses further connections. The name stays. */
   close(): void;
 }

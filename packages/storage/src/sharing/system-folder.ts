@@ -94,7 +94,7 @@ export class SystemFolder<Socket extends Link> implements SharedFolder<Socket> {
       accept(this.#adopt(socket.unref().on('error', ignore)));
     if (PIPES !== undefined) {
       const pipe = await listenIn(this.#path, this.#prefix + name, 0, idle);
-      return pipe && { isInPlace: () => true, close: pipe.close };
+      return pipe && { isInPlace: () => true, isTaken: () => true, close: pipe.close };
     }
     const draft = draftName();
     let socket: DirectorySocket | undefined;
@@ -104,11 +104,20 @@ export class SystemFolder<Socket extends Link> implements SharedFolder<Socket> {
       const file = this.#fileAt(draft);
       this.#publish(draft, name);
       const { server, close } = socket;
-      return { server, close, isInPlace: () => this.#fileAt(name) === file };
+      const isTaken = () => this.#isSocket(name);
+      return { server, close, isTaken, isInPlace: () => this.#fileAt(name) === file };
     } catch {
       // The file system has no sockets, or no space. One process can use the directory without.
       socket?.close();
       return undefined;
+    }
+  }
+
+  #isSocket(name: string): boolean {
+    try {
+      return fs.lstatSync(join(this.#path, name)).isSocket();
+    } catch {
+      return false;
     }
   }
 
