@@ -229,7 +229,10 @@ async function fateOf(
   // The locks and sockets of the kernel do not reach through another file system.
   const sharesInode = isOfThis && seesTheSame;
   if (sharesInode && guards.some((each) => self.guards.includes(each))) return 'gone';
-  if (sharesInode && socket !== undefined) {
+  // A cleaner of old files may have removed the socket. A lock file without `isLocal` stays when an
+  // exit removes the socket, and a pipe of Windows ends with its process.
+  const mayBeMissing = holder.isLocal === undefined || process.platform === 'win32';
+  if (sharesInode && socket && (mayBeMissing || fs.existsSync(join(directory, socket)))) {
     return (await isListening(directory, socket)) ? 'running' : 'gone';
   }
   if (pidNamespace === self.pidNamespace) return isRunning(holder) ? 'unknown' : 'gone';

@@ -121,6 +121,11 @@ describe.runIf(process.platform === 'linux')('a folder that several kernels shar
     await expectRefusedWithFile();
   });
 
+  it('is not taken from another container because its socket was removed', async () => {
+    await writeHolder({ pidNamespace: 'pid:[1]', guards: [], socket: 'lock.1.socket' });
+    await expectRefusedWithFile();
+  });
+
   it('is not taken from another machine because the disk is full', async () => {
     await writeHolder({ ...elsewhere, isLocal: false });
     onFullDisk();
