@@ -37,7 +37,8 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
     .filter(({ url }) => url.startsWith('file:') && !url.includes('eval'))
     .map(({ url }) => fileURLToPath(url));
   const large = files.flatMap(
-    (file) => /^(client|storage|raft|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
+    (file) =>
+      /^(client|tables|storage|raft|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
   );
   expect(large.sort()).toEqual(parts);
   expect(files.length).toBeLessThan(20);

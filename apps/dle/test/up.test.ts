@@ -365,7 +365,7 @@ it(
       code: 1,
       error: expect.stringContaining('--join'),
     });
-    expect(readdirSync(dataDir)).toEqual(['node-1']);
+    expect(readdirSync(dataDir)).toEqual(['.gitignore', 'node-1']);
   },
   TIMEOUT_MS,
 );
