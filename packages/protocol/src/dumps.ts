@@ -10,6 +10,12 @@ export interface ReleaseRequest {
   readonly cursor: string;
 }
 
+/** Says that the client still works through the last page, so that the node keeps `cursor`. */
+export interface KeepCursorRequest {
+  readonly op: 'keepCursor';
+  readonly cursor: string;
+}
+
 /** The data of Redis clients that a dump does not contain. */
 export interface Omitted {
   /** Number of hashes, lists, sets, sorted sets and streams in database 0. */
@@ -43,6 +49,10 @@ export function dumpRequest(
 
 export function releaseRequest(cursor: string): Envelope {
   return { control: { op: 'release', cursor }, raw: [] };
+}
+
+export function keepCursorRequest(cursor: string): Envelope {
+  return { control: { op: 'keepCursor', cursor }, raw: [] };
 }
 
 export function dumpResult(page: DumpPage): Envelope {

@@ -3,6 +3,7 @@
 export { ADMIN_ROLE, UNKNOWN_ACTION } from './access.js';
 export { checkChangedOnce } from './changed-once.js';
 export { type CountPage, countRequest, countResult, parseCountPage } from './counts.js';
+export { keepCursorRequest } from './dumps.js';
 export { UNKNOWN_FIELD } from './field-reader.js';
 export { LOCKS_PER_PAGE } from './held-locks.js';
 export { writeUint32 } from './integers.js';

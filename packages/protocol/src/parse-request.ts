@@ -97,6 +97,7 @@ const FIELDS: Readonly<Record<MappedOp, ReadonlySet<string>>> = {
   noteBackup: new Set(['op', 'verifiedAt', 'forwarded', 'caller']),
   backup: new Set(['op', 'cursor', 'after', 'maxBytes', 'skip']),
   release: new Set(['op', 'cursor']),
+  keepCursor: new Set(['op', 'cursor']),
 };
 
 /** The requests with a raw part. */
@@ -212,6 +213,7 @@ export function parseRequest(control: unknown, raw: Uint8Array): ClientRequest {
       return { op, cursor: readOptionalCursor(fields), after, maxBytes, skip };
     }
     case 'release':
+    case 'keepCursor':
       return { op, cursor: readCursor(fields) };
   }
 }

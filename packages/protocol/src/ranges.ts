@@ -30,7 +30,7 @@ interface Links {
  */
 export interface RangeRequest {
   /**
-   * A dump is a range of all keys without a timeout. Its pages contain pairs. The pages of a count
+   * A dump is a range of all keys. Its pages contain pairs. The pages of a count
    * contain only the number and the size of their entries.
    */
   readonly op: 'range' | 'dump' | 'count';

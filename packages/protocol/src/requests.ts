@@ -8,7 +8,7 @@ import {
   eventFlagsRequest,
   type QuestionRequest,
 } from './commands.js';
-import type { ReleaseRequest } from './dumps.js';
+import type { KeepCursorRequest, ReleaseRequest } from './dumps.js';
 import { type LocksRequest, locksRequest } from './held-locks.js';
 import {
   addMemberRequest,
@@ -64,6 +64,7 @@ export type ClientRequest =
   | StatusRequest
   | UsageRequest
   | ReleaseRequest
+  | KeepCursorRequest
   | RangeRequest
   | BackupRequest
   | WatchRequest

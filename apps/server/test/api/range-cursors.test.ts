@@ -251,19 +251,6 @@ describe('a range', () => {
     expect(await all({ reverse: true }, 100_000)).toEqual([...found].reverse());
   });
 
-  it('ends after ten minutes even if its client is active, but a dump does not', async () => {
-    for (let i = 0; i < 100; i++) await store.put(`k${i}`, 'x'.repeat(100));
-    let [ranged, dumped] = [(await range({})).cursor!, (await dump(100)).cursor!];
-    for (now = 30_000; now < 600_000; now += 30_000) {
-      timer!();
-      ranged = (await cursors.next(ranged, 100, connected)).cursor!;
-      dumped = (await cursors.next(dumped, 100, connected)).cursor!;
-    }
-    timer!();
-    await expect(cursors.next(ranged, 100, connected)).rejects.toThrow(lost);
-    await cursors.next(dumped, 100, connected);
-  });
-
   it('is read in turn with others, and all of them finish', async () => {
     for (let i = 0; i < 300; i++) await store.put(`k${i}`, 'x'.repeat(100));
     const pages = await Promise.all(Array.from({ length: 200 }, () => range({}, 100_000)));

@@ -1,6 +1,7 @@
-import { DleError, isDleError } from '@dle/common';
+import { type Clock, DleError, isDleError } from '@dle/common';
 import type { Reply } from '@dle/net';
 import { type Envelope, releaseRequest } from '@dle/protocol';
+import { keepCursorRequest } from '@dle/protocol/internal';
 import { traceCall } from '../base/tracing.js';
 import { type CallComponents, perform } from '../transport/call.js';
 import type { NodeConnection } from '../transport/node-connection.js';
@@ -24,13 +25,50 @@ export interface PagesCall<P extends Page> {
   readonly request: (cursor: string | undefined) => Envelope;
   /** @throws DleError `DLE_FORMAT` */
   readonly parse: (reply: Reply) => P;
+  /** Set if an application works through the pages, which may take long. */
+  readonly keeper?: CursorKeeper;
 }
 
 /** Maximum size of the entries in a page, in bytes. */
 export const PAGE_BYTES: number = 1024 * 1024;
 
-/** Timeout for releasing a cursor. If this fails, the node releases it after a timeout. */
-const RELEASE_TIMEOUT_MS = 1_000;
+/** Timeout for releasing or keeping a cursor. If that fails, the node's own timeout applies. */
+const TELL_TIMEOUT_MS = 1_000;
+
+/** A node with too many cursors ends one that has been idle for more than twice this time. */
+const KEEP_MS = 2_000;
+
+/**
+ * Keeps the cursor at its node while the application takes entries of a page. An iterator that was
+ * forgotten takes none, and so loses its cursor.
+ */
+export class CursorKeeper {
+  readonly #clock: Clock;
+  #connection: NodeConnection | undefined;
+  #cursor: string | undefined;
+  #cancel: (() => void) | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** `cursor` is that of the page that the application gets now. Undefined between pages. */
+  set(connection: NodeConnection, cursor: string | undefined): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    this.#connection = connection;
+    this.#cursor = cursor;
+  }
+
+  /** To be called for each entry that the application takes. */
+  noteEntry(): void {
+    if (this.#cancel !== undefined || this.#cursor === undefined) return;
+    this.#cancel = this.#clock.setTimer(() => {
+      this.#cancel = undefined;
+      tell(this.#connection!, keepCursorRequest(this.#cursor!));
+    }, KEEP_MS);
+  }
+}
 
 /**
  * Returns all pages of a range or a dump, read at one revision from one node.
@@ -47,11 +85,14 @@ export async function* pagesOf<P extends Page>(
   components.pending.begin();
   try {
     for (;;) {
+      call.keeper?.set(connection, page.cursor);
       yield page;
+      call.keeper?.set(connection, undefined);
       if (page.cursor === undefined) return;
       page = await nextPage(components, call, connection, page);
     }
   } finally {
+    call.keeper?.set(connection, undefined);
     components.pending.end();
     if (page.cursor !== undefined) releaseCursor(connection, page.cursor);
   }
@@ -115,6 +156,9 @@ function cursorLost(name: string, why: string, cause?: unknown): DleError {
 
 /** Releases the state that the node holds for `cursor`. Does not wait for the answer. */
 export function releaseCursor(connection: NodeConnection, cursor: string): void {
-  const { control, raw } = releaseRequest(cursor);
-  connection.rpc?.request(control, raw, { timeoutMs: RELEASE_TIMEOUT_MS }).catch(() => {});
+  tell(connection, releaseRequest(cursor));
+}
+
+function tell(connection: NodeConnection, { control, raw }: Envelope): void {
+  connection.rpc?.request(control, raw, { timeoutMs: TELL_TIMEOUT_MS }).catch(() => {});
 }

@@ -24,7 +24,7 @@ import { boundsOf, type KeyRange } from '../base/key-range.js';
 import { type Chunk, oneByOne } from '../base/one-by-one.js';
 import type { Calls } from '../transport/calls.js';
 import { routeTo } from '../transport/route.js';
-import { PAGE_BYTES, pagesOf } from './pages.js';
+import { CursorKeeper, PAGE_BYTES, pagesOf } from './pages.js';
 
 /** Options of `range`. */
 export interface RangeOptions extends ReadOptions {
@@ -73,8 +73,10 @@ export async function* readPages(
   const omitsLabels = options?.onOmitted === undefined ? undefined : true;
   const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level, omitsLabels };
   const signal = checkSignal(options?.signal);
+  const keeper = new CursorKeeper(calls.components.clock);
   const pages = pagesOf(calls.components, {
     name: 'range',
+    keeper,
     route: calls.route(level),
     timeoutMs: calls.timeout(options),
     signal,
@@ -84,6 +86,7 @@ export async function* readPages(
   for await (const page of pages) {
     const entries = new RangeEntries(page);
     const next = (): KeyEntry | undefined => {
+      keeper.noteEntry();
       const entry = entries.next();
       if (entry === undefined || signal?.aborted !== true) return entry;
       throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
@@ -115,8 +118,10 @@ export async function* readDump(
   const signal = checkSignal(options?.signal);
   const acquired = endpoint === undefined ? undefined : pool.acquire(endpoint, false);
   try {
+    const keeper = new CursorKeeper(calls.components.clock);
     const pages = pagesOf(calls.components, {
       name: 'dump',
+      keeper,
       route: acquired === undefined ? calls.route(level) : routeTo(acquired.connection),
       timeoutMs,
       signal,
@@ -130,6 +135,7 @@ export async function* readDump(
           key: pooledCopy(key),
           value: count === 1 ? storedView(value) : copyBytes(value),
         };
+        keeper.noteEntry();
         const expiresAt = expiry?.[place++];
         yield expiresAt ? { ...pair, expiresAt } : pair;
       }

@@ -19,7 +19,7 @@ const OF_RAFT = allOf<Message['type']>()(
 );
 
 const OF_CLIENTS = allOf<ClientRequest['op']>()(
-  ...(['put', 'del', 'get', 'read', 'range', 'count', 'dump', 'release'] as const),
+  ...(['put', 'del', 'get', 'read', 'range', 'count', 'dump', 'release', 'keepCursor'] as const),
   ...(['txn', 'wait', 'watch'] as const),
   ...(['lock', 'locks', 'keepAlive', 'time', 'commands', 'question', 'eventFlags'] as const),
   ...(['addMember', 'promoteMember', 'removeMember', 'replaceMember', 'transfer'] as const),

@@ -12,6 +12,9 @@ const REAL_PROCESS = 'It reports figures of the real process, which no seed can 
 export const REASONS: Readonly<Record<string, string>> = {
   access: TOKENS,
   finishUpgrade: ONE_RELEASE,
+  keepCursor:
+    'It needs a loop of seconds over one page. ' +
+    'apps/server/test/api/slow-loops.test.ts runs it on virtual time.',
   renew: STEP_OF_SECONDS,
   term: STEP_OF_SECONDS,
   usage: REAL_PROCESS,

@@ -357,6 +357,8 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
         return this.#pagedReads.backUp(request, rpc, caller);
       case 'release':
         return this.#pagedReads.release(request);
+      case 'keepCursor':
+        return this.#pagedReads.keep(request.cursor, rpc);
     }
   }
 

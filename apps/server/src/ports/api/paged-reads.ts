@@ -119,6 +119,11 @@ export class PagedReads {
     }
   }
 
+  keep(cursor: string, rpc: Rpc): Answer {
+    this.#components.replica().ranges.keep(cursor, rpc);
+    return emptyResult();
+  }
+
   release({ cursor }: ReleaseRequest): Answer {
     const { ranges, backups } = this.#components.replica();
     ranges.release(cursor);

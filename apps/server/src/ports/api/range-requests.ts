@@ -11,14 +11,10 @@ import {
 import { FAILURE_CODE } from '../../cluster/repair/error-mapper.js';
 import type { PagedRange, UndoablePage } from '../../state/replica/range-cursors.js';
 
-/** Maximum time for all pages of a range together, in milliseconds. Only a `range` has one. */
-const MAX_RANGE_MS = 600_000;
-
 export function pagedRangeOf(request: RangeRequest): PagedRange {
-  const { op, range, reverse, keysOnly, links, limit = Number.POSITIVE_INFINITY } = request;
-  const maxMs = op === 'range' ? MAX_RANGE_MS : Number.POSITIVE_INFINITY;
+  const { range, reverse, keysOnly, links, limit = Number.POSITIVE_INFINITY } = request;
   const parts = request.prefixes?.map((prefix) => partOf(range, toBytes(prefix)));
-  return { range, parts, reverse, keysOnly, links, limit, maxMs };
+  return { range, parts, reverse, keysOnly, links, limit };
 }
 
 /** A prefix must lie within the range, because only the range is checked against the role. */

@@ -196,6 +196,7 @@ export function authorize(permissions: Permissions, request: ClientRequest): voi
     case 'status':
     case 'keepAlive':
     case 'release':
+    case 'keepCursor':
     case 'txn':
     case 'commands':
     case 'question':

@@ -101,7 +101,6 @@ export class BackupExports {
       parts: new BackupParts(state),
       owner,
       usedAt: this.#clock.now(),
-      endsAt: Number.POSITIVE_INFINITY,
       evictableAfterMs: EVICTABLE_AFTER_MS,
     });
     return cursor;

@@ -29,7 +29,6 @@ export interface CursorLimits {
 
 export interface Cursor {
   readonly reader: { close(): void };
-  readonly endsAt: number;
   owner: CursorOwner;
   /** `Infinity` keeps the cursor from timing out during a read. */
   usedAt: number;
@@ -120,14 +119,13 @@ export class CursorTable<Entry extends Cursor> {
     this.#cancelSweep ??= this.#components.clock.setTimer(() => this.#sweep(), SWEEP_MS);
   }
 
-  /** Ends the cursors that are idle for too long or take too long in total. */
+  /** Ends the cursors that are idle for too long. */
   #sweep(): void {
     const now = this.#components.clock.now();
     const { idleMs, disconnectedMs } = this.#limits;
-    for (const [id, { owner, usedAt, endsAt }] of this.#cursors) {
+    for (const [id, { owner, usedAt }] of this.#cursors) {
       const limitMs = owner.closedReason === undefined ? idleMs : disconnectedMs;
-      const isReading = usedAt === Number.POSITIVE_INFINITY;
-      if (!isReading && (now - usedAt >= limitMs || now >= endsAt)) this.close(id);
+      if (now - usedAt >= limitMs) this.close(id);
     }
     this.#cancelSweep = undefined;
     if (this.#cursors.size > 0) this.#scheduleSweep();

@@ -29,8 +29,6 @@ const IDLE_FACTOR = 3;
 
 /** A range that a client reads page by page. */
 export interface PagedRange extends RangeQuery {
-  /** Maximum time for all pages together, in milliseconds. */
-  readonly maxMs: number;
   /** Called before each further page. Throws if the client may no longer read the range. */
   readonly authorize?: () => void;
 }
@@ -107,7 +105,6 @@ export class RangeCursors {
       const id = this.#cursors.newId();
       const now = this.#clock.now();
       const times = {
-        endsAt: now + range.maxMs,
         usedAt: now,
         evictableAfterMs: MIN_EVICTABLE_AFTER_MS,
       };
@@ -139,9 +136,7 @@ export class RangeCursors {
       );
     }
     found.authorize?.();
-    const idleMs = this.#clock.now() - found.usedAt;
-    found.evictableAfterMs = Math.max(found.evictableAfterMs, idleMs * IDLE_FACTOR);
-    found.owner = owner;
+    this.#use(found, owner);
     const read = await this.#readPage(id, found, maxBytes);
     const undo = (): void => {
       if (this.#closed) return;
@@ -151,6 +146,22 @@ export class RangeCursors {
       this.#cursors.set(id, found);
     };
     return { ...read, undo };
+  }
+
+  /** Lets the idle time of a cursor begin anew. */
+  keep(cursor: string, owner: CursorOwner): void {
+    const found = this.#cursors.get(cursor.split('.')[0] ?? '');
+    if (found !== undefined) this.#use(found, owner);
+  }
+
+  #use(cursor: RangeCursor, owner: CursorOwner): void {
+    const now = this.#clock.now();
+    cursor.evictableAfterMs = Math.max(
+      cursor.evictableAfterMs,
+      (now - cursor.usedAt) * IDLE_FACTOR,
+    );
+    cursor.usedAt = Math.max(cursor.usedAt, now);
+    cursor.owner = owner;
   }
 
   /** Whether a client is between two pages of a range. */
