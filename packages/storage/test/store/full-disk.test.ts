@@ -218,6 +218,8 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
         compaction: { automatic: false },
       });
       await expectAll(store, count);
+      // The kill may have interrupted a compaction, whose files the opening has deleted.
+      disk.fill();
       await expect(store.put('large', new Uint8Array(100_000))).rejects.toEqual(FULL);
       await store.close();
     }
