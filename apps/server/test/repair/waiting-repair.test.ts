@@ -139,7 +139,7 @@ describe('a node whose data is damaged at startup', () => {
     cluster.damage(1, NEEDLE);
     await expect(cluster.startNode(1)).rejects.toMatchObject({
       code: 'DLE_CORRUPT',
-      message: expect.stringContaining('Other members cannot repair this node'),
+      message: expect.stringContaining('dle repair '),
     });
   });
 });
