@@ -390,7 +390,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   'ranges and dumps keep a cursor': {
     texts: [
       'ranges, counts and dumps of several pages',
-      'time between two pages of a range or dump',
+      'time that a loop over a range or dump spends on one entry',
     ],
     not: {
       dle: 'the tests of ranges and dumps check it',
