@@ -39,9 +39,7 @@ const GROUPS = Object.entries({
   // With the helper that stands for `using`.
   common:
     /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project|\/modules\/open\/names-nodes\.js/,
-  client:
-    /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/|table|transact\/|kv\/(?:transactor|workspace))|\/modules\/open\/place\.js/,
-  tables: /\/packages\/client\/dist\/(?!cli\/)/,
+  client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
   // What loads the server at its first use.
   node: /\/modules\/(?:node|with-server)\.js/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|sharing\/|background\/background-worker)/,

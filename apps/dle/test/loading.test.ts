@@ -37,8 +37,7 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
     .filter(({ url }) => url.startsWith('file:') && !url.includes('eval'))
     .map(({ url }) => fileURLToPath(url));
   const large = files.flatMap(
-    (file) =>
-      /^(client|tables|storage|raft|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
+    (file) => /^(client|storage|raft|server|cliui)\.part\.js$/.exec(basename(file))?.[1] ?? [],
   );
   expect(large.sort()).toEqual(parts);
   expect(files.length).toBeLessThan(20);
@@ -46,8 +45,8 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
 }
 
 it.each([
-  ['@dle/dle', ['client', 'storage'], 1_400],
-  ['@dle/dle/client', ['client'], 700],
+  ['@dle/dle', ['client', 'storage'], 1_470],
+  ['@dle/dle/client', ['client'], 770],
   ['@dle/dle/storage', ['storage'], 850],
   ['@dle/dle/raft', ['client', 'raft', 'storage'], 1_700],
 ])('%s loads only %j', (entry, parts, kilobytes) =>
@@ -66,7 +65,7 @@ it('only dle/level imports abstract-level, and it loads no client', async () => 
 });
 
 it('require loads no more than import', () =>
-  expectToLoad(['--eval', "require('@dle/dle')"], ['client', 'storage'], 1_400));
+  expectToLoad(['--eval', "require('@dle/dle')"], ['client', 'storage'], 1_470));
 
 it('dle get loads neither the store, the server nor the layout of the help', async () => {
   await using started = await createNode({ port: 0, dataDir: newFolder() });

@@ -70,7 +70,7 @@ import { PlainWrites } from './kv/plain-writes.js';
 import { type DumpedPair, type RangeOptions, readDump, readRange } from './kv/ranges.js';
 import { type Entry, readEntries, readEntry } from './kv/reads.js';
 import { type ResultsIn, type Spaces, sendInSpaces, type TxnInSpaces } from './kv/space-txn.js';
-import type { Requirement } from './kv/transactor.js';
+import { type Requirement, Transactor } from './kv/transactor.js';
 import type { Txn, TxnResult } from './kv/txn.js';
 import { UpdateOrder } from './kv/update-order.js';
 import { type Change, type UpdateOptions, Updates } from './kv/updates.js';
@@ -82,7 +82,6 @@ import {
   type TxnOptions,
   Writes,
 } from './kv/writes.js';
-import { loadTables } from './load-tables.js';
 import { Queue, type QueueOptions } from './queue/queue.js';
 import { Queues } from './queue/queues.js';
 import type { StateMachine } from './replicate/machine.js';
@@ -107,10 +106,11 @@ import {
 } from './sessions/write-options.js';
 import { Space } from './space.js';
 import type { GivenDefinition } from './table/definition.js';
+import type { TableComponents } from './table/stored-table.js';
 import type { IndexesOf, Table } from './table/table.js';
+import { openTable } from './table/tables.js';
 import type { FieldList, FieldLists, TableDefinition, TupleOf } from './table/types.js';
-import type { TableCalls, TableCallsComponents } from './table-calls.js';
-import type { TransactionWork, TransactOptions } from './transact/transaction.js';
+import { type TransactionWork, type TransactOptions, transact } from './transact/transaction.js';
 import { Calls, openTransport, refuseWrite } from './transport/calls.js';
 import type { LocalNode } from './transport/local-node.js';
 import type { Live, LiveOptions } from './watch/live.js';
@@ -148,8 +148,7 @@ export class Client implements AsyncDisposable {
 
   readonly #writes: Writes;
   readonly #updates: Updates;
-  readonly #forTables: TableCallsComponents;
-  #tables: Promise<TableCalls> | undefined;
+  readonly #tables: TableComponents;
   readonly #sessions: Sessions;
   readonly #locks: Locks;
   readonly #watches: Watches;
@@ -202,7 +201,8 @@ export class Client implements AsyncDisposable {
     this.#writes = new Writes({ calls, transactions, sessions, gate });
     const turns = new UpdateOrder({ clock, locks: this.#locks });
     this.#updates = new Updates({ calls, writes: this.#writes, turns });
-    this.#forTables = { client: this, calls, writes: this.#writes, turns };
+    const transactor = new Transactor({ calls, writes: this.#writes, turns });
+    this.#tables = { client: this, calls, transactor, orders: new Map() };
     this.#watches = new Watches(calls);
     const background = calls.inBackground();
     const watches = new Watches(background);
@@ -478,8 +478,8 @@ export class Client implements AsyncDisposable {
     options: TransactOptions | undefined,
     required: Requirement | undefined,
   ): Promise<Result> {
-    return this.#calls.runWrite('transact', undefined, options, async () =>
-      (await Client.tablesOf(this)).transact(work, options, required),
+    return this.#calls.runWrite('transact', undefined, options, () =>
+      transact(this.#tables, work, options, required && [required]),
     );
   }
 
@@ -502,9 +502,7 @@ export class Client implements AsyncDisposable {
     options?: CallOptions,
   ): Promise<Table<Row, Input, TupleOf<Row, Key>, IndexesOf<Row, Indexes, Unique>>>;
   table(name: string, definition: GivenDefinition, options?: CallOptions): Promise<unknown> {
-    return this.#calls.run('table', name, async () =>
-      (await Client.tablesOf(this)).open(name, definition, options),
-    );
+    return this.#calls.run('table', name, () => openTable(this.#tables, name, definition, options));
   }
 
   /**
@@ -829,8 +827,7 @@ export class Client implements AsyncDisposable {
   }
 
   /** @internal */
-  static tablesOf(client: Client): Promise<TableCalls> {
-    client.#tables ??= loadTables().then(({ TableCalls }) => new TableCalls(client.#forTables));
+  static tablesOf(client: Client): TableComponents {
     return client.#tables;
   }
 

@@ -40,7 +40,6 @@ export type {
   ReadOptions,
 } from './base/client-options.js';
 export type { KeyRange } from './base/key-range.js';
-export { type Schema, typed } from './base/schema.js';
 export type { SpaceChange } from './base/space-change.js';
 export type { CallTrace, JobTrace } from './base/tracing.js';
 export type { Written } from './base/written.js';
@@ -101,6 +100,7 @@ export type {
   TableCountOptions,
   TableRangeOptions,
 } from './table/ordered-reads.js';
+export { typed } from './table/records.js';
 export type {
   IndexesOf,
   ReadyOptions,
@@ -110,7 +110,7 @@ export type {
   TableIndex,
   TableWatchEvent,
 } from './table/table.js';
-export type { KeyPart, TableDefinition, TtlOptions } from './table/types.js';
+export type { KeyPart, Schema, TableDefinition, TtlOptions } from './table/types.js';
 export type { Transaction, TransactionWork, TransactOptions } from './transact/transaction.js';
 export type { Live, LiveListener, LiveOptions } from './watch/live.js';
 export type { Change, WatchEvent, WatchOptions } from './watch/watch.js';

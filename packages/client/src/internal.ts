@@ -5,7 +5,6 @@
 
 export { checkClientOptions } from './base/client-options.js';
 export { credentialsIn } from './base/credentials.js';
-export { loadTables } from './load-tables.js';
 export { resolveDifference, skipCommand } from './replicate/operator-calls.js';
 export { describeHealth } from './survey/health.js';
 export { type Finding, refusalIn, type Survey, surveyCluster } from './survey/survey.js';

@@ -1,10 +1,7 @@
 import type { Client } from '@dle/client';
-import { loadTables } from '@dle/client/internal';
 import { onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { VirtualCluster } from '../support/virtual-cluster.js';
-
-await loadTables();
 
 export const Issue = z.object({
   org: z.string(),

@@ -1,16 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Codec, DleError, type StoredBytes } from '@dle/common';
 import { transientValueOf } from '../base/bytes.js';
-import { ANY_RECORD, type Schema, type SchemaIssue, type SchemaResult } from '../base/schema.js';
 import { msgpack } from '../msgpack.js';
+import type { Schema, SchemaIssue, SchemaResult } from './types.js';
 
 export type Fields = Record<string, unknown>;
+
+const ANY_RECORD: Schema = { '~standard': { validate: (value) => ({ value }) } };
 
 /** A record that a program has given, in a form that the program can no longer change. */
 export interface Checked {
   readonly record: Fields;
   /** The fields that the program has given, of which the schema may have dropped some. */
   readonly input: Fields;
+}
+
+/** Returns a schema for a table that only gives the type `Row`, and checks nothing. */
+export function typed<Row extends object>(): Schema<Row> {
+  return ANY_RECORD as Schema<Row>;
 }
 
 /**

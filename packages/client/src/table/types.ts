@@ -1,12 +1,28 @@
 /** The types that follow from the definition of a table. */
 import type { DELETE_KEY } from '@dle/common';
-import type { Schema } from '../base/schema.js';
 
 /** A value that can be a part of a key, or of an index. */
 export type KeyPart = string | number | bigint | boolean | Date | null;
 
 /** The values of the fields of a key or an index, in their order. */
 export type Tuple = readonly unknown[];
+
+/** What a table needs of a Standard Schema, such as those of Zod, Valibot and ArkType. */
+export interface Schema<Input = unknown, Row = Input> {
+  readonly '~standard': {
+    readonly validate: (value: unknown) => SchemaResult<Row> | Promise<SchemaResult<Row>>;
+    readonly types?: { readonly input: Input; readonly output: Row } | undefined;
+  };
+}
+
+export type SchemaResult<Row> =
+  | { readonly value: Row; readonly issues?: undefined }
+  | { readonly issues: readonly SchemaIssue[] };
+
+export interface SchemaIssue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
 
 /** The fields of `Row` that a key or an index can name. */
 type KeyField<Row> = {

@@ -1,5 +1,4 @@
 import { Client } from '@dle/client';
-import { loadTables } from '@dle/client/internal';
 import { isDleError, silentLogger } from '@dle/common';
 import { Dice } from '@dle/common/testing';
 import { isolated } from '@dle/virtual';
@@ -96,7 +95,6 @@ class TablesRun {
 
 /** The workload `tables`. Throws at a violation, and returns what the run has done. */
 export async function runTables(seed: number): Promise<{ transfers: number; drops: number }> {
-  await loadTables();
   const run = new TablesRun(seed);
   await withThresholds(drawThresholds(new Dice(seed, 3)), () => isolated(() => run.run()));
   return { transfers: run.ledger.acknowledged.size, drops: run.ledger.drops };

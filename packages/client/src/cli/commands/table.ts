@@ -6,7 +6,7 @@ import type { Argv, CommandModule } from 'yargs';
 import { Client } from '../../client.js';
 import { printable } from '../../queue/queue.js';
 import type { IndexReport, IndexStatus } from '../../table/index-builds.js';
-import type { AnyTable } from '../../table/tables.js';
+import { type AnyTable, findTable, tableNames } from '../../table/tables.js';
 import { type ClusterArguments, withClient } from '../cluster-options.js';
 import { numberOf } from '../common-options.js';
 import { table as aligned } from '../table.js';
@@ -25,7 +25,7 @@ const list: CommandModule<ClusterArguments, ClusterArguments> = {
   handler: (options) =>
     withClient(options, async (client) => {
       const rows: string[][] = [];
-      for await (const name of (await Client.tablesOf(client)).names()) {
+      for await (const name of tableNames(Client.tablesOf(client))) {
         const table = await tableOf(client, name);
         const indexes = (await table.indexes()).map(describeIndex).join(', ');
         const cells = [name, `${await table.count()}`, table.key.join(' '), indexes || '-'];
@@ -102,7 +102,7 @@ export const tableCommand: CommandModule<ClusterArguments, ClusterArguments> = {
 };
 
 async function tableOf(client: Client, name: string): Promise<AnyTable> {
-  const table = await (await Client.tablesOf(client)).find(name);
+  const table = await findTable(Client.tablesOf(client), name);
   if (table !== undefined) return table;
   throw new DleError('DLE_INVALID_ARGUMENT', `there is no table "${name}": "dle table" lists them`);
 }
