@@ -136,6 +136,12 @@ importers:
         specifier: 18.2.1
         version: 18.2.1
     devDependencies:
+      '@dle/sim':
+        specifier: workspace:*
+        version: link:../../packages/sim
+      '@dle/virtual':
+        specifier: workspace:*
+        version: link:../../packages/virtual
       '@types/yargs':
         specifier: 17.0.35
         version: 17.0.35

@@ -50,7 +50,7 @@ const PLANS: Readonly<Record<BenchName, PartPlan>> = {
 
 /** One benchmark of a run. */
 export interface Part {
-  readonly bench: BenchName | 'compare' | 'soak' | 'grown';
+  readonly bench: BenchName | 'compare' | 'counts' | 'soak' | 'grown';
   /** Incomplete or missing if there is an error. */
   readonly report?: Report | undefined;
   readonly error?: string | undefined;

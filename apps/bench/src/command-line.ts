@@ -5,6 +5,8 @@ import yargs from 'yargs';
 import { BENCH_NAMES, type BenchName, DEFAULTS, isBenchName, type Settings } from './benches.js';
 import type { CompareOptions } from './compare/measure-compare.js';
 import { COMPARED_ROWS, groupOf } from './compare/rows.js';
+import { CALL_NAMES, PLACES, type Place } from './counts/calls.js';
+import type { CountsOptions } from './counts/measure-counts.js';
 import { fromWhereTyped } from './data-directory.js';
 import { FLEET_WORKLOAD_NAMES } from './fleet/measure-fleet.js';
 import { KIND_NAMES } from './grown/kinds.js';
@@ -27,6 +29,8 @@ const MAX_KEYS = 16_000_000;
 const MAX_GROWTH_KEYS = 200_000_000;
 const DEFAULT_MINUTES = 40;
 const GROWN = { keys: 2_000_000, seconds: 20 };
+const COUNTED_CALLS = 250;
+const PLACE_NAMES = Object.keys(PLACES) as Place[];
 const SOAK_SECONDS = 7_200;
 /** `bench compare` takes eleven minutes for all rows. */
 const SECONDS_PER_ROW = 35;
@@ -57,6 +61,7 @@ const OPTIONS: Readonly<Record<Command['bench'], readonly string[]>> = {
   zones: ['ops', 'rounds', 'round-ms', 'distance'],
   all: ['ops', 'keys', 'rounds', 'round-ms', 'kills', 'only', 'minutes'],
   compare: ['only', 'seconds', 'starts'],
+  counts: ['ops', 'only', 'in'],
   grown: ['keys', 'seconds', 'only'],
   soak: ['seconds', 'pace'],
 };
@@ -87,6 +92,7 @@ export type Command = Outputs &
     | ({ readonly bench: BenchName } & Settings)
     | ({ readonly bench: 'all' } & All)
     | ({ readonly bench: 'compare' } & CompareOptions)
+    | ({ readonly bench: 'counts' } & CountsOptions)
     | ({ readonly bench: 'soak' } & SoakOptions)
     | ({ readonly bench: 'grown' } & GrownOptions)
   );
@@ -99,6 +105,7 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   if (
     bench !== 'all' &&
     bench !== 'compare' &&
+    bench !== 'counts' &&
     bench !== 'soak' &&
     bench !== 'grown' &&
     !isBenchName(bench)
@@ -113,6 +120,12 @@ export async function parseCommandLine(words: readonly string[]): Promise<Comman
   const { ops: operations, keys, rounds, 'round-ms': roundMs, kills, only, distance } = flags;
   if (bench === 'soak') {
     return { bench, seconds: flags.seconds ?? SOAK_SECONDS, pace: flags.pace ?? 1, ...outputs };
+  }
+  if (bench === 'counts') {
+    const places = choose(PLACE_NAMES, flags.in, 'place', '--in');
+    const calls = choose(CALL_NAMES, only, 'call');
+    const build = flags.build as string | undefined;
+    return { bench, build, places, calls, operations: operations ?? COUNTED_CALLS, ...outputs };
   }
   if (bench === 'grown') {
     const size = parseWhole('--keys', keys ?? `${GROWN.keys}`, MIN_KEYS, MAX_GROWTH_KEYS);
@@ -180,12 +193,21 @@ function commandLine(words: readonly string[]) {
           .positional('old', { type: 'string', describe: 'a commit, or a built checkout' })
           .positional('new', { type: 'string', describe: 'the same [default: this checkout]' }),
     )
+    .command(
+      'counts [build]',
+      'function calls, promises, allocated bytes and system calls of one call',
+      (command) =>
+        command.positional('build', {
+          type: 'string',
+          describe: 'a commit, or a built checkout [default: this checkout]',
+        }),
+    )
     .options({
       ops: {
         ...integerBetween('--ops', MIN_OPERATIONS, MAX_OPERATIONS),
         describe:
           'operations in each round; rounds of a cluster also have a time limit ' +
-          `[default: ${DEFAULTS.store.operations}]`,
+          `[default: ${DEFAULTS.store.operations}; counts: ${COUNTED_CALLS}]`,
       },
       keys: {
         ...TEXT,
@@ -224,8 +246,10 @@ function commandLine(words: readonly string[]) {
           `fleet: the same: ${FLEET_WORKLOAD_NAMES.join(', ')}; ` +
           `redis: the same: ${REDIS_WORKLOAD_NAMES.join(', ')}, or large-steps for all but the first four; ` +
           `compare: only these rows: ${COMPARED_ROWS.join(', ')}; ` +
+          `counts: only these calls: ${CALL_NAMES.join(', ')}; ` +
           `all: only these benchmarks: ${BENCH_NAMES.join(', ')}`,
       },
+      in: { ...TEXT, describe: `counts: only these places: ${PLACE_NAMES.join(', ')}` },
       minutes: {
         ...integerBetween('--minutes', 1, 1_000),
         describe: `all: time limit; what is not done by then is left out [default: ${DEFAULT_MINUTES}]`,
@@ -282,10 +306,11 @@ function choose<Name extends string>(
   all: readonly Name[],
   only: string | undefined,
   what: string,
+  flag = '--only',
 ): Name[] {
   const named: readonly string[] = only?.split(',') ?? all;
   const unknown = named.find((one) => !all.includes(one as Name));
-  if (unknown !== undefined) throw new UsageError(`--only: unknown ${what} ${unknown}`);
+  if (unknown !== undefined) throw new UsageError(`${flag}: unknown ${what} ${unknown}`);
   return all.filter((name) => named.includes(name));
 }
 

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import { connect } from 'node:net';
+import type { Socket } from '@dle/net';
 
 /**
  * A Redis client that takes little CPU time, because it only counts the replies. Arrays must not
@@ -19,10 +20,9 @@ export class CountingConnection {
     return new CountingConnection(socket);
   }
 
-  private constructor(socket: Socket) {
+  constructor(socket: Socket) {
     this.#socket = socket;
-    socket.setEncoding('latin1');
-    socket.on('data', (text: string) => this.#read(text));
+    socket.on('data', (chunk) => this.#read(latin1Of(chunk)));
     socket.on('error', ({ message }) => this.#resolve?.(message));
     socket.on('close', () => this.#resolve?.('the node has closed the connection'));
   }
@@ -37,7 +37,7 @@ export class CountingConnection {
     }
     this.#missing = commands.length;
     this.#error = undefined;
-    this.#socket.write(text, 'latin1');
+    this.#socket.write(Buffer.from(text, 'latin1'));
     return new Promise((resolve) => {
       this.#resolve = resolve;
     });
@@ -59,4 +59,8 @@ export class CountingConnection {
     }
     if (this.#missing === 0) this.#resolve?.(this.#error);
   }
+}
+
+function latin1Of({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }

@@ -3,6 +3,7 @@ import { measureAll, type Part } from './all.js';
 import { runBench } from './benches.js';
 import { type Command, parseCommandLine, UsageError } from './command-line.js';
 import { measureCompare } from './compare/measure-compare.js';
+import { measureCounts } from './counts/measure-counts.js';
 import { withDataDirectory } from './data-directory.js';
 import { measureGrown } from './grown/measure-grown.js';
 import { Interrupted, interruptible } from './interruption.js';
@@ -64,6 +65,7 @@ async function measure(command: Command, signal: AbortSignal, directory: string)
       const components = { signal, progress, keep };
       const options = { ...command, directory };
       if (options.bench === 'compare') report = await measureCompare(components, options);
+      else if (options.bench === 'counts') report = await measureCounts(components, options);
       else if (options.bench === 'soak') report = await measureSoak(components, options);
       else if (options.bench === 'grown') report = await measureGrown(components, options);
       else report = await runBench(options.bench, components, options);

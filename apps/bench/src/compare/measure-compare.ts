@@ -1,8 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { untilAborted } from '@dle/common/internal';
-import { buildCommit } from '@dle/harness';
-import { fromWhereTyped } from '../data-directory.js';
+import { CHECKOUT, findBuild } from '../builds.js';
 import type { BenchComponents } from '../in-turns.js';
 import { describeMachine } from '../machine.js';
 import { isInstalled } from '../programs.js';
@@ -14,7 +13,6 @@ import { type Block, type Figures, figuresOf } from './figures.js';
 import type { RowName } from './rows.js';
 import { confine, moveCompilers, outerCores } from './scheduling.js';
 
-const CHECKOUT = join(import.meta.dirname, '../../../..');
 /**
  * The builds take turns this often, so that both see the same speed. The memory of a shared machine
  * can become four times slower from one tenth of a second to the next.
@@ -93,11 +91,6 @@ export async function measureCompare(
     }
   }
   return steps.report();
-}
-
-async function findBuild(name: string): Promise<string> {
-  const folder = fromWhereTyped(name);
-  return existsSync(join(folder, 'apps/server/dist')) ? folder : await buildCommit(name);
 }
 
 /** Warms up all rows, so that the code is compiled for all of them. Then measures each. */

@@ -16,6 +16,7 @@ const HEADINGS: Readonly<Record<Part['bench'], string>> = {
   redis: 'Beside Redis',
   compare: 'Two builds',
   grown: 'A grown cluster',
+  counts: 'The work of one call',
   soak: 'Memory in a long run',
   operations: 'TLS and restarts',
   zones: 'Across zones',
