@@ -39,7 +39,7 @@ const ALLOWED_IMPORTS: Record<string, readonly string[]> = {
 const EVERYTHING = Object.keys(ALLOWED_IMPORTS);
 ALLOWED_IMPORTS['@dle/dle'] = EVERYTHING;
 ALLOWED_IMPORTS['@dle/sim'] = EVERYTHING;
-ALLOWED_IMPORTS['@dle/bench'] = [...EVERYTHING, '@dle/dle'];
+ALLOWED_IMPORTS['@dle/bench'] = [...EVERYTHING, '@dle/dle', '@dle/sim'];
 ALLOWED_IMPORTS['@dle/playground'] = ['@dle/common', '@dle/raft'];
 const THIS_TABLE = 'ALLOWED_IMPORTS in scripts/tidy/layer-rules.ts';
 
