@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { getCallSites } from 'node:util';
-import { getHeapStatistics, promiseHooks } from 'node:v8';
+import { promiseHooks } from 'node:v8';
 
 /** Counts, by the function or system call that they belong to. */
 export type Tally = Record<string, number>;
@@ -16,12 +16,29 @@ export type MeterName = 'bytes' | 'promises' | 'functions';
 const FOREIGN = /\/(apps\/bench|packages\/(virtual|sim)|testing|test-support|node_modules)\//;
 /** Enough frames to get from the hook, through those of Node, to the code that has called it. */
 const FRAMES = 6;
+const SAMPLING = {
+  samplingInterval: 512,
+  includeObjectsCollectedByMinorGC: true,
+  includeObjectsCollectedByMajorGC: true,
+};
 
 export const METERS: Readonly<Record<MeterName, Meter>> = {
+  /** A function that V8 has inlined counts for its caller. */
   async bytes() {
-    const allocated = (): number => getHeapStatistics().total_allocated_bytes;
-    const before = allocated();
-    return async () => ({ heap: allocated() - before });
+    const session = new Session();
+    session.connect();
+    await session.post('HeapProfiler.startSampling', SAMPLING);
+    return async () => {
+      const { profile } = await session.post('HeapProfiler.stopSampling');
+      session.disconnect();
+      const tally: Tally = {};
+      const nodes = [profile.head];
+      for (const { callFrame, selfSize, children } of nodes) {
+        if (!FOREIGN.test(callFrame.url)) add(tally, callFrame.url, callFrame.functionName, selfSize);
+        nodes.push(...children);
+      }
+      return tally;
+    };
   },
 
   async promises() {
@@ -78,7 +95,7 @@ function isOwn(url: string): boolean {
 }
 
 function add(tally: Tally, path: string, name: string, count: number): void {
-  const file = path.replace(/^.*\/([^/]+)\/(dist|src)\//, '$1/');
+  const file = path.replace(/^.*\/([^/]+)\/(dist|src)\//, '$1/') || '(V8)';
   const place = `${file} ${name || '(anonymous)'}`;
   tally[place] = (tally[place] ?? 0) + count;
 }
