@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { TurnTask } from '@dle/common/internal';
 
 /** Calls that share one request. */
 export interface Batch {
@@ -12,16 +13,11 @@ export interface Batch {
  * are sent in order.
  */
 export class Batcher {
-  readonly #clock: Clock;
+  readonly #turnEnd: TurnTask;
   #open: Batch | undefined;
-  #isScheduled = false;
-  readonly #endTurn = (): void => {
-    this.#isScheduled = false;
-    this.flush();
-  };
 
   constructor(clock: Clock) {
-    this.#clock = clock;
+    this.#turnEnd = new TurnTask(clock, () => this.flush());
   }
 
   get open(): Batch | undefined {
@@ -33,10 +29,7 @@ export class Batcher {
     // Sending a batch can begin another one, such as the opening of a session.
     while (this.#open !== undefined) this.flush();
     this.#open = batch;
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
-      this.#clock.defer(this.#endTurn);
-    }
+    this.#turnEnd.schedule();
     return batch;
   }
 
@@ -44,6 +37,6 @@ export class Batcher {
   flush(): void {
     const batch = this.#open;
     this.#open = undefined;
-    batch?.send(!this.#isScheduled);
+    batch?.send(!this.#turnEnd.isScheduled);
   }
 }

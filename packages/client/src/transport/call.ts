@@ -329,7 +329,6 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       patienceMs,
       signal,
       late: late && ((reply: Reply) => late(reply, connection)),
-      mayOvertake: !this.#isWrite && !this.#waits && this.#call.place === undefined,
     };
     const request = isMarkedRetry ? retryEnvelope() : (renewed?.() ?? envelope);
     const { place } = this.#call;

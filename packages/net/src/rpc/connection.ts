@@ -32,6 +32,8 @@ export interface ConnectionUser {
   frame(frames: FrameParser): void;
   /** Called whenever the operating system has accepted bytes. */
   progress?(): void;
+  /** Called when `mayTake` may have become true. */
+  resumed?(): void;
   /**
    * Called once, after the connection was closed. `refusal` is the reason that the other side has
    * sent, if any.
@@ -197,8 +199,11 @@ export class Connection {
   }
 
   /** Whether a request may be handled now: this side reads, and the turn has time left. */
-  hasTime(): boolean {
-    return this.#isTaking() && this.#turns?.hasTime(quickNow(this.#clock)) !== false;
+  mayTake(): boolean {
+    if (!this.#isTaking()) return false;
+    if (this.#turns?.hasTime(quickNow(this.#clock)) !== false) return true;
+    this.yield();
+    return false;
   }
 
   /** Handles no more frames in this turn. */
@@ -219,12 +224,16 @@ export class Connection {
    * DLE_CONNECTION_LOST if the connection is closed.
    */
   send(kind: FrameKind, id: number, control?: Control, raw?: RawParts): number {
-    if (this.#closedReason !== undefined) {
-      throw lost(this.#closedReason.message, this.#closedReason);
-    }
+    this.checkOpen();
     const number = this.#outbox.put(kind, id, control, raw);
     this.#keepalive.sent();
     return number;
+  }
+
+  /** Throws DLE_CONNECTION_LOST if the connection is closed. */
+  checkOpen(): void {
+    if (this.#closedReason !== undefined)
+      throw lost(this.#closedReason.message, this.#closedReason);
   }
 
   /**
@@ -259,6 +268,7 @@ export class Connection {
 
   #resume(): void {
     this.#parse();
+    this.#user.resumed?.();
     if (this.#reading && !this.#isPostponed) this.#socket.resume();
   }
 

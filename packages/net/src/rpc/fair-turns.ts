@@ -1,4 +1,5 @@
 import type { Clock } from '@dle/common';
+import { TurnTask } from '@dle/common/internal';
 import type { SharedMemory } from '../wire/shared-memory.js';
 
 /**
@@ -44,10 +45,11 @@ export class FairTurns {
    */
   #hasAsked = false;
   #isPaused = false;
-  readonly #endTurn = (): void => this.#next();
+  readonly #turnEnd: TurnTask;
 
   constructor(components: { readonly clock: Clock; readonly memory?: SharedMemory }) {
     this.#clock = components.clock;
+    this.#turnEnd = new TurnTask(components.clock, () => this.#next());
     this.#memory = components.memory;
     this.#maxBytes = MEMORY_SHARE * (components.memory?.maxBytes ?? Number.POSITIVE_INFINITY);
   }
@@ -111,7 +113,7 @@ export class FairTurns {
   #begin(now: number): void {
     this.#beganAt = now;
     this.#bytes = 0;
-    this.#clock.defer(this.#endTurn);
+    this.#turnEnd.schedule();
   }
 
   #next(): void {
@@ -137,7 +139,7 @@ export class FairTurns {
       }
     } finally {
       this.#shareEndsAt = undefined;
-      this.#clock.defer(this.#endTurn);
+      this.#turnEnd.schedule();
     }
   }
 

@@ -102,12 +102,11 @@ export class PendingRequests {
     const abort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
     assert(this.#slots[slot] === undefined, 'the request has no slot');
-    const position = frame === 0 ? 0 : ++this.#lastPosition;
     this.#slots[slot] = {
       id,
       waiter,
       frame,
-      position,
+      position: ++this.#lastPosition,
       deadline,
       lastDeadline,
       askedAt,
@@ -139,8 +138,11 @@ export class PendingRequests {
     return this.#slots[this.#slotOf(id)]?.id === id;
   }
 
-  succeed(id: number, reply: Reply): void {
-    this.#take(id)?.waiter.succeed(reply);
+  /** Returns false if request `id` does not wait any more. */
+  succeed(id: number, reply: Reply): boolean {
+    const pending = this.#take(id);
+    pending?.waiter.succeed(reply);
+    return pending !== undefined;
   }
 
   fail(id: number, error: DleError): void {

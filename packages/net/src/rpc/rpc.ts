@@ -1,15 +1,16 @@
 import {
   type Clock,
   checkOptions,
-  concatBytes,
   DleError,
   type Logger,
   type OptionNames,
+  type StoredBytes,
 } from '@dle/common';
-import { EMPTY_BYTES, isBytes, pooledCopy } from '@dle/common/internal';
+import { EMPTY_BYTES, isBytes, pooledBytes, startMicrotask } from '@dle/common/internal';
 import { FrameKind } from '../wire/frame.js';
 import type { FrameParser } from '../wire/frame-parser.js';
 import { MAX_CLIENT_BODY_BYTES, MAX_MEMBER_BODY_BYTES } from '../wire/limits.js';
+import { checkBodyBytes } from '../wire/outbox.js';
 import { ALWAYS_HELD_BYTES } from '../wire/shared-memory.js';
 import type { Answer, Control, Hello, RawParts, Reply, Waiter, Welcome } from '../wire/types.js';
 import { errorControl, errorFrom, takenBefore } from '../wire/wire-error.js';
@@ -43,11 +44,6 @@ export interface RequestOptions {
    * The response may refer to a resource that has to be released.
    */
   readonly late?: ((reply: Reply) => void) | undefined;
-  /**
-   * Whether the request may overtake earlier ones. If the other side is in this thread, its handler
-   * is then called without a frame, and may answer before `ask` returns. @internal
-   */
-  readonly mayOvertake?: boolean | undefined;
 }
 
 const REQUEST_OPTIONS: OptionNames<RequestOptions> = {
@@ -55,7 +51,6 @@ const REQUEST_OPTIONS: OptionNames<RequestOptions> = {
   patienceMs: true,
   signal: true,
   late: true,
-  mayOvertake: true,
 };
 
 /**
@@ -95,6 +90,12 @@ export interface RpcOptions {
   readonly maxHandlingBytes: number;
 }
 
+interface NearRequest {
+  readonly id: number;
+  readonly control: Control;
+  readonly raw: Uint8Array;
+}
+
 /** One accepted connection, for use by either side. Only TcpServer and TcpClient create it. */
 export class Rpc {
   /** The hello of the side that opened the connection. */
@@ -131,8 +132,11 @@ export class Rpc {
     if (bytes > 0) this.#applyBackpressure();
   };
   #draining: (() => void) | undefined;
-  /** The side that listens, if it is in this thread. */
-  readonly #near: Rpc | undefined;
+  /** The other side, if it is in this thread. Requests and responses then need no frames. */
+  #near: Rpc | undefined;
+  /** The requests of `#near` that wait for a later turn, or for the end of backpressure. */
+  readonly #unread: NearRequest[] = [];
+  readonly #maxBodyBytes: number;
 
   constructor(components: RpcComponents, options: RpcOptions) {
     const { connection, clock } = components;
@@ -143,18 +147,22 @@ export class Rpc {
     this.#connection = connection;
     // The side that listens is created first.
     this.#near = connection.pair?.served as Rpc | undefined;
-    if (connection.pair !== undefined) connection.pair.served ??= this;
+    if (this.#near !== undefined) this.#near.#near = this;
+    else if (connection.pair !== undefined) connection.pair.served = this;
     this.#pending = new PendingRequests({ clock, isReceiving: () => connection.isReceiving });
     // Half of the queue, so that reading stops well before an answer does not fit.
     this.#maxAnswerBytes = options.maxQueuedBytes / 2;
     this.#maxHandlingBytes = options.maxHandlingBytes;
+    this.#maxBodyBytes =
+      options.hello.role === 'member' ? MAX_MEMBER_BODY_BYTES : MAX_CLIENT_BODY_BYTES;
     connection.welcome(
       {
         frame: (frames) => this.#frame(frames),
         progress: () => this.#applyBackpressure(),
+        resumed: () => this.#serveUnread(),
         closed: (reason, refusal) => this.#closed(reason, refusal),
       },
-      options.hello.role === 'member' ? MAX_MEMBER_BODY_BYTES : MAX_CLIENT_BODY_BYTES,
+      this.#maxBodyBytes,
     );
     this.#handler = components.handlerOf(this);
     if (this.#handler.silent === undefined) return;
@@ -206,7 +214,10 @@ export class Rpc {
     });
   }
 
-  /** As `request`, without a promise or a check of the option names, for very many requests. */
+  /**
+   * As `request`, without a promise or a check of the option names, for very many requests. If the
+   * other side is in this thread, `waiter` may be called before this method returns.
+   */
   ask(
     control: Control,
     raw: RawParts | undefined,
@@ -220,9 +231,12 @@ export class Rpc {
       if (signal?.aborted) throw aborted(signal, 'none');
       const id = this.#pending.nextId();
       let frame = 0;
-      if (options.mayOvertake === true && this.#canAskNear()) {
-        reply = this.#askNear(id, control, raw);
-      } else frame = this.#connection.send(FrameKind.request, id, control, raw);
+      if (this.#near === undefined)
+        frame = this.#connection.send(FrameKind.request, id, control, raw);
+      else {
+        this.#connection.checkOpen();
+        reply = this.#near.#takeNear(id, control, raw);
+      }
       if (reply === undefined) {
         this.#pending.wait(id, waiter, { frame, timeoutMs, patienceMs, signal });
         if (late !== undefined) this.#late.set(id, late);
@@ -234,38 +248,44 @@ export class Rpc {
     if (reply !== undefined) waiter.succeed(reply);
   }
 
-  /** When the turn has no time left, a frame lets timers and other connections have theirs. */
-  #canAskNear(): boolean {
-    const near = this.#near;
-    return near !== undefined && this.closedReason === undefined && near.#connection.hasTime();
-  }
-
-  /** Returns the reply if it is there at once. Otherwise request `id` is settled later. */
-  #askNear(id: number, control: Control, raw: RawParts | undefined): Reply | undefined {
-    const answer = this.#near!.#handle(control, joined(raw));
-    if (answer instanceof DeferredAnswer) {
-      // The handler's side may settle it in the middle of its work, where no caller must run.
-      const settled = new Promise<Answer>((resolve, reject) =>
-        answer.onSettled((error, found) => (found === undefined ? reject(error) : resolve(found))),
-      );
-      this.#follow(id, settled);
-    } else if (isPromise(answer)) this.#follow(id, answer);
-    else return replyOf(answer);
+  /**
+   * Takes a request of the other side in this thread, behind all its earlier ones. Returns the reply
+   * if it is there at once.
+   */
+  #takeNear(id: number, control: Control, parts: RawParts | undefined): Reply | undefined {
+    const { memory } = this.#connection;
+    const length = rawLength(parts);
+    checkBodyBytes(length, this.#maxBodyBytes);
+    if (length > ALWAYS_HELD_BYTES && !memory.hasRoom(length, false)) throw memory.shortage();
+    const raw = copyOf(parts, length);
+    const bytes = length + REQUEST_OVERHEAD_BYTES;
+    if (this.#unread.length > 0 || !this.#connection.mayTake()) {
+      memory.add(bytes);
+      this.#unread.push({ id, control, raw });
+      return undefined;
+    }
+    let answer: Answer | DeferredAnswer | Promise<Answer>;
+    try {
+      answer = this.#handle(control, raw);
+    } catch (thrown) {
+      throw errorFrom(this.#errorControl(thrown).error);
+    }
+    if (!(answer instanceof DeferredAnswer || isPromise(answer))) {
+      return { control: answer.control, raw: copyOf(answer.raw) };
+    }
+    this.requestCount++;
+    this.#hold(bytes);
+    this.#follow(id, answer, bytes);
     return undefined;
   }
 
-  #follow(id: number, answer: Promise<Answer>): void {
-    answer.then(
-      (found) => {
-        const late = this.#takeLate(id);
-        if (this.#pending.has(id)) this.#pending.succeed(id, replyOf(found));
-        else late?.(replyOf(found));
-      },
-      (error: unknown) => {
-        this.#takeLate(id);
-        this.#pending.fail(id, DleError.from(error));
-      },
-    );
+  #serveUnread(): void {
+    while (this.#unread.length > 0 && this.#connection.mayTake()) {
+      const { id, control, raw } = this.#unread.shift()!;
+      this.#connection.memory.add(-raw.length - REQUEST_OVERHEAD_BYTES);
+      this.requestCount++;
+      this.#serve(id, control, raw, raw.length);
+    }
   }
 
   /**
@@ -328,7 +348,9 @@ export class Rpc {
         else this.#serve(frames.id, frames.control(), frames.raw(), frames.frameBytes);
         break;
       case FrameKind.response:
-        this.#settle(frames);
+        // A late response is rarely needed, so it is not decoded.
+        if (!this.#pending.has(frames.id) && !this.#late.has(frames.id)) break;
+        this.#settle(frames.id, { control: frames.control(), raw: frames.raw() });
         break;
       case FrameKind.message:
         this.#handleMessage(frames.control(), frames.raw());
@@ -338,27 +360,12 @@ export class Rpc {
     }
   }
 
-  #settle(frames: FrameParser): void {
-    const late = this.#late.size > 0 ? this.#takeLate(frames.id) : undefined;
-    const isAwaited = this.#pending.has(frames.id);
-    // A late response is rarely needed, so it is not decoded.
-    if (!isAwaited && late === undefined) return;
-    const control = frames.control();
-    if (!isAwaited) {
-      if (control.error === undefined) late?.({ control, raw: frames.raw() });
-      return;
-    }
-    if (control.error === undefined) {
-      this.#pending.succeed(frames.id, { control, raw: frames.raw() });
-    } else {
-      this.#pending.fail(frames.id, errorFrom(control.error));
-    }
-  }
-
-  #takeLate(id: number): ((reply: Reply) => void) | undefined {
+  #settle(id: number, reply: Reply): void {
+    const { error } = reply.control;
     const late = this.#late.get(id);
-    this.#late.delete(id);
-    return late;
+    if (late !== undefined) this.#late.delete(id);
+    if (error !== undefined) this.#pending.fail(id, errorFrom(error));
+    else if (!this.#pending.succeed(id, reply)) late?.(reply);
   }
 
   #handleMessage(control: Control, raw: Uint8Array): void {
@@ -379,22 +386,24 @@ export class Rpc {
       this.#answerError(id, error, bytes);
       return;
     }
+    if (answer instanceof DeferredAnswer || isPromise(answer)) this.#follow(id, answer, bytes);
+    else this.#answer(id, answer, bytes);
+  }
+
+  #follow(id: number, answer: DeferredAnswer | Promise<Answer>, bytes: number): void {
     if (answer instanceof DeferredAnswer) {
       answer.onWaiting(this.#waitingChanged, bytes);
       answer.onSettled((error, settled) => {
         if (settled === undefined) this.#answerError(id, error, bytes);
         else this.#answer(id, settled, bytes);
       });
-      this.#applyBackpressure();
-    } else if (isPromise(answer)) {
+    } else {
       answer.then(
         (settled) => this.#answer(id, settled, bytes),
         (error: unknown) => this.#answerError(id, error, bytes),
       );
-      this.#applyBackpressure();
-    } else {
-      this.#answer(id, answer, bytes);
     }
+    this.#applyBackpressure();
   }
 
   #handle(control: Control, raw: Uint8Array): Answer | DeferredAnswer | Promise<Answer> {
@@ -420,18 +429,27 @@ export class Rpc {
   }
 
   #answerError(id: number, thrown: unknown, bytes: number): void {
-    if (!(thrown instanceof DleError)) {
-      this.#logger.error({ remote: this.remote, err: thrown }, 'the handler of a request failed');
-    }
-    const error = DleError.from(thrown, 'DLE_INTERNAL', { effect: 'unknown' });
-    this.#respond(id, errorControl(error), EMPTY_BYTES);
+    this.#respond(id, this.#errorControl(thrown), EMPTY_BYTES);
     this.#handled(bytes);
   }
 
+  #errorControl(thrown: unknown): Control {
+    if (!(thrown instanceof DleError)) {
+      this.#logger.error({ remote: this.remote, err: thrown }, 'the handler of a request failed');
+    }
+    return errorControl(DleError.from(thrown, 'DLE_INTERNAL', { effect: 'unknown' }));
+  }
+
   #respond(id: number, control: Control, raw: RawParts | undefined): void {
-    if (this.closedReason === undefined)
-      this.#connection.send(FrameKind.response, id, control, raw);
-    else if (isLarge(raw)) this.#connection.memory.pass(rawLength(raw));
+    const near = this.#near;
+    if (this.#connection.closedReason !== undefined) {
+      if (isLarge(raw)) this.#connection.memory.pass(rawLength(raw));
+    } else if (near === undefined) this.#connection.send(FrameKind.response, id, control, raw);
+    else {
+      const reply = { control, raw: copyOf(raw) };
+      // A handler may answer in the middle of its work, where no caller must run.
+      startMicrotask(() => near.#settle(id, reply));
+    }
   }
 
   #handled(bytes: number): void {
@@ -467,6 +485,7 @@ export class Rpc {
     if (refusal === undefined) this.#logger.debug({ remote: this.remote }, reason.message);
     else this.#connection.logFault(reason.message, refusal);
     this.#silence?.end();
+    this.#unread.length = 0;
     this.#pending.failAll(reason, this.#connection.handedOver, takenBefore(refusal));
     this.#draining?.();
     this.#gone.resolve(reason);
@@ -481,14 +500,13 @@ export class Rpc {
   }
 }
 
-function joined(raw: RawParts = EMPTY_BYTES): Uint8Array {
-  if (isBytes(raw)) return raw;
-  return raw.length === 1 ? raw[0]! : concatBytes(raw);
-}
-
-/** Copies the bytes, because the receiver of a reply owns them. */
-function replyOf({ control, raw }: Answer): Reply {
-  return { control, raw: pooledCopy(joined(raw)) };
+/** Joins the parts in memory that their receiver owns. */
+function copyOf(raw: RawParts = EMPTY_BYTES, length: number = rawLength(raw)): StoredBytes {
+  if (length === 0) return EMPTY_BYTES;
+  const copy = pooledBytes(length);
+  if (isBytes(raw)) copy.set(raw);
+  else for (let at = 0, end = 0; at < raw.length; end += raw[at++]!.length) copy.set(raw[at]!, end);
+  return copy;
 }
 
 function isLarge(raw: RawParts | undefined): boolean {
@@ -499,7 +517,10 @@ function isLarge(raw: RawParts | undefined): boolean {
 
 /** Returns the size of all parts together. */
 export function rawLength(raw: RawParts = EMPTY_BYTES): number {
-  return isBytes(raw) ? raw.length : raw.reduce((sum, { length }) => sum + length, 0);
+  if (isBytes(raw)) return raw.length;
+  let length = 0;
+  for (const part of raw) length += part.length;
+  return length;
 }
 
 function isPromise<T>(value: T | Promise<T>): value is Promise<T> {

@@ -197,12 +197,7 @@ export class Outbox {
 
   #checkLimits(kind: FrameKind, bodyBytes: number, frameBytes: number): void {
     const { maxBodyBytes, maxQueuedBytes } = this.#options;
-    if (bodyBytes > maxBodyBytes) {
-      throw new DleError(
-        'DLE_FRAME_TOO_LARGE',
-        `a body of ${bodyBytes} bytes is over the limit of ${maxBodyBytes} on this connection`,
-      );
-    }
+    checkBodyBytes(bodyBytes, maxBodyBytes);
     if (isAlwaysAccepted(kind, frameBytes)) return;
     if (!this.#memory.hasRoom(frameBytes, this.bufferedBytes === 0)) throw this.#memory.shortage();
     if (this.bufferedBytes === 0) return;
@@ -328,6 +323,13 @@ export class Outbox {
       },
     });
   }
+}
+
+/** Throws DLE_FRAME_TOO_LARGE. */
+export function checkBodyBytes(bytes: number, maxBytes: number): void {
+  if (bytes <= maxBytes) return;
+  const message = `a body of ${bytes} bytes is over the limit of ${maxBytes} on this connection`;
+  throw new DleError('DLE_FRAME_TOO_LARGE', message);
 }
 
 /**
