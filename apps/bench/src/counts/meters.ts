@@ -1,6 +1,6 @@
 /** Counts the work of this thread. */
 import { readFileSync } from 'node:fs';
-import type { Profiler } from 'node:inspector';
+import type { HeapProfiler, Profiler, Runtime } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { getCallSites } from 'node:util';
 import { promiseHooks } from 'node:v8';
@@ -23,7 +23,7 @@ const SAMPLING = {
 };
 
 export const METERS: Readonly<Record<MeterName, Meter>> = {
-  /** A function that V8 has inlined counts for its caller. */
+  /** The bytes of a function that is built in or inlined count for its caller. */
   async bytes() {
     const session = new Session();
     session.connect();
@@ -32,11 +32,7 @@ export const METERS: Readonly<Record<MeterName, Meter>> = {
       const { profile } = await session.post('HeapProfiler.stopSampling');
       session.disconnect();
       const tally: Tally = {};
-      const nodes = [profile.head];
-      for (const { callFrame, selfSize, children } of nodes) {
-        if (!FOREIGN.test(callFrame.url)) add(tally, callFrame.url, callFrame.functionName, selfSize);
-        nodes.push(...children);
-      }
+      addAllocations(tally, profile.head, profile.head.callFrame);
       return tally;
     };
   },
@@ -47,7 +43,9 @@ export const METERS: Readonly<Record<MeterName, Meter>> = {
       const [, ...sites] = getCallSites(FRAMES, { sourceMap: false });
       const site = sites.find(({ scriptName }) => scriptName.startsWith('file:'));
       if (site !== undefined && isOwn(site.scriptName))
-        add(tally, site.scriptName, site.functionName, 1);
+        {
+ add(tally, moduleAt(site.scriptName, 'line', site.lineNumber), site.functionName, 1);
+}
     });
     return async () => {
       stop();
@@ -71,23 +69,42 @@ export const METERS: Readonly<Record<MeterName, Meter>> = {
   },
 };
 
+function addAllocations(
+  tally: Tally,
+  { callFrame, selfSize, children }: HeapProfiler.SamplingHeapProfileNode,
+  caller: Runtime.CallFrame,
+): void {
+  const frame = callFrame.url.startsWith('file:') ? callFrame : caller;
+  const { url, lineNumber, functionName } = frame;
+  if (!FOREIGN.test(url)) add(tally, moduleAt(url, 'line', lineNumber), functionName, selfSize);
+  for (const child of children) addAllocations(tally, child, frame);
+}
+
 function tallyOf(scripts: readonly Profiler.ScriptCoverage[]): Tally {
   const tally: Tally = {};
-  for (const { url, functions } of scripts) {
-    if (!isOwn(url)) continue;
-    const modules = modulesOf(url);
+  for (const { url, functions } of scripts.filter(({ url }) => isOwn(url))) {
     for (const { functionName, ranges } of functions) {
       const { startOffset, count } = ranges[0]!;
-      const module = modules.findLast(({ index }) => index < startOffset)?.[1] ?? url;
-      if (count > 0) add(tally, module, functionName, count);
+      if (count > 0) add(tally, moduleAt(url, 'offset', startOffset), functionName, count);
     }
   }
   return tally;
 }
 
-/** In a bundle, a comment names each module. */
-function modulesOf(url: string): RegExpExecArray[] {
-  return [...readFileSync(new URL(url), 'utf8').matchAll(/^\/\/ (\S+\.js)$/gm)];
+const modules = new Map<string, { path: string; line: number; offset: number }[]>();
+
+/** Returns the source file of a place in a script. In a bundle, a comment names each one. */
+function moduleAt(url: string, unit: 'line' | 'offset', place: number): string {
+  if (!url.startsWith('file:')) return 'node';
+  const all = modules.getOrInsertComputed(url, () => {
+    let offset = 0;
+    const lines = readFileSync(new URL(url), 'utf8').split('\n');
+    return lines.flatMap((text, line) => {
+      offset += text.length + 1;
+      return /^\/\/ \S+\.js$/.test(text) ? { path: text.slice(3), line, offset } : [];
+    });
+  });
+  return all.findLast((module) => module[unit] <= place)?.path ?? url;
 }
 
 function isOwn(url: string): boolean {
@@ -95,7 +112,7 @@ function isOwn(url: string): boolean {
 }
 
 function add(tally: Tally, path: string, name: string, count: number): void {
-  const file = path.replace(/^.*\/([^/]+)\/(dist|src)\//, '$1/') || '(V8)';
+  const file = path.replace(/^.*\/([^/]+)\/(dist|src)\//, '$1/');
   const place = `${file} ${name || '(anonymous)'}`;
   tally[place] = (tally[place] ?? 0) + count;
 }
