@@ -1,6 +1,6 @@
 import { TextDecoder, TextEncoder, types } from 'node:util';
 import { markAsUntransferable } from 'node:worker_threads';
-import { assert, DleError } from './errors.js';
+import { DleError, failedAssertion } from './errors.js';
 import { StoredBytes } from './stored-bytes.js';
 
 const TWO_32 = 0x1_0000_0000;
@@ -134,7 +134,8 @@ export function toText(bytes: Uint8Array): string | undefined {
  * Writes a safe integer as an unsigned 64-bit little-endian number. A BigInt would allocate memory.
  */
 export function writeUint64(view: DataView, offset: number, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, 'not an unsigned safe integer');
+  if (!(Number.isSafeInteger(value) && value >= 0))
+    throw failedAssertion('not an unsigned safe integer');
   view.setUint32(offset, value >>> 0, true);
   view.setUint32(offset + 4, Math.floor(value / TWO_32), true);
 }

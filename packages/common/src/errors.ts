@@ -148,5 +148,10 @@ export function isDleError(thrown: unknown, ...codes: readonly DleErrorCode[]): 
  * own.
  */
 export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new DleError('DLE_INTERNAL', `assertion failed: ${message}`);
+  if (!condition) throw failedAssertion(message);
+}
+
+/** Returns the error of `assert`. Hot paths throw it themselves, and so build no message in vain. */
+export function failedAssertion(message: string): DleError {
+  return new DleError('DLE_INTERNAL', `assertion failed: ${message}`);
 }

@@ -26,7 +26,7 @@ export {
 export { closest } from './closest.js';
 export { refuseSchema } from './codecs.js';
 export { crc32Between, useFasterCrc32 } from './crc32.js';
-export { assert, isError } from './errors.js';
+export { assert, failedAssertion, isError } from './errors.js';
 export { FaultLog } from './fault-log.js';
 export { KeepAlive } from './keep-alive.js';
 export {

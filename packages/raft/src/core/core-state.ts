@@ -1,5 +1,5 @@
 import type { Random } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import { isOnlyVoter } from './configuration.js';
 import { HeldMessages } from './held-messages.js';
 import { LogView } from './log-view.js';
@@ -18,13 +18,14 @@ export const DATA_LOSS_TERM_GAP: number = 2 ** 20;
 
 /**
  * The state that all roles share: the log, term and vote, and the effects of the current step. It
- * is internal to the core.
+ * is internal to the core. Only its methods change the term, vote, role, leader and commit index.
  */
 export class CoreState {
+  readonly id: NodeId;
   readonly options: CoreOptions;
   readonly random: Random;
-  readonly log: LogView;
-  readonly writes: WriteTracker;
+  readonly log: Readonly<LogView>;
+  readonly writes: Readonly<WriteTracker>;
   readonly heldMessages: HeldMessages = new HeldMessages();
   now: number;
   /**
@@ -34,20 +35,24 @@ export class CoreState {
   round = 0;
   /** Whether the disk of this node is full. */
   isFull = false;
-  #term: number;
-  #vote: NodeId;
-  #role: Role = 'follower';
-  #leader: NodeId = 0;
-  #commit: number;
+  term: number;
+  /** 0 if the node has not voted in this term. */
+  vote: NodeId;
+  role: Role = 'follower';
+  /** 0 if the leader is unknown. */
+  leader: NodeId = 0;
+  commit: number;
   #reportedCommit: number;
   #savedTerm: number;
   #savedVote: NodeId;
-  #lostData: boolean;
+  /** Whether the log may lack entries that this node has acknowledged. */
+  lostData: boolean;
   #savedLostData: boolean;
   #voteWrite = 0;
   #effects: CoreEffect[] = [];
 
   constructor(random: Random, options: CoreOptions, recovered: RecoveredState, now: number) {
+    this.id = options.id;
     this.random = random;
     this.options = options;
     this.now = now;
@@ -58,36 +63,10 @@ export class CoreState {
     assert(term >= this.log.lastTerm, 'the recovered term is lower than the last term in the log');
     const isInLog = commit >= base.index && commit <= this.log.lastIndex;
     assert(isInLog, 'the recovered commit index is not in the log');
-    this.#term = this.#savedTerm = term;
-    this.#vote = this.#savedVote = vote;
-    this.#lostData = this.#savedLostData = lostData;
-    this.#commit = this.#reportedCommit = commit;
-  }
-
-  get id(): NodeId {
-    return this.options.id;
-  }
-
-  get term(): number {
-    return this.#term;
-  }
-
-  /** 0 if the node has not voted in this term. */
-  get vote(): NodeId {
-    return this.#vote;
-  }
-
-  get role(): Role {
-    return this.#role;
-  }
-
-  /** 0 if the leader is unknown. */
-  get leader(): NodeId {
-    return this.#leader;
-  }
-
-  get commit(): number {
-    return this.#commit;
+    this.term = this.#savedTerm = term;
+    this.vote = this.#savedVote = vote;
+    this.lostData = this.#savedLostData = lostData;
+    this.commit = this.#reportedCommit = commit;
   }
 
   /**
@@ -95,7 +74,7 @@ export class CoreState {
    * earlier leaders have committed (paper section 5.4.2).
    */
   get hasCommittedInTerm(): boolean {
-    return this.log.termAt(this.#commit) === this.#term;
+    return this.log.termAt(this.commit) === this.term;
   }
 
   /**
@@ -154,29 +133,22 @@ export class CoreState {
    * and drops the held messages of the old term.
    */
   become(role: Role, term: number, leader: NodeId): void {
-    assert(
-      Number.isSafeInteger(term) && term >= this.#term && term <= MAX_TERM,
-      `invalid term ${term}`,
-    );
-    if (role === this.#role && term === this.#term && leader === this.#leader) return;
-    if (term > this.#term) {
-      this.#term = term;
-      this.#vote = 0;
+    if (!(Number.isSafeInteger(term) && term >= this.term && term <= MAX_TERM))
+      throw failedAssertion(`invalid term ${term}`);
+    if (role === this.role && term === this.term && leader === this.leader) return;
+    if (term > this.term) {
+      this.term = term;
+      this.vote = 0;
       this.heldMessages.clear();
     }
-    this.#role = role;
-    this.#leader = leader;
+    this.role = role;
+    this.leader = leader;
     this.emit({ type: 'role', role, term, leader });
   }
 
   voteFor(candidate: NodeId): void {
-    assert(this.#vote === 0 || this.#vote === candidate, 'a node has only one vote per term');
-    this.#vote = candidate;
-  }
-
-  /** Whether the log may lack entries that this node has acknowledged. */
-  get lostData(): boolean {
-    return this.#lostData;
+    assert(this.vote === 0 || this.vote === candidate, 'a node has only one vote per term');
+    this.vote = candidate;
   }
 
   /**
@@ -185,8 +157,8 @@ export class CoreState {
    * election, and the next leader finds out which entries are missing.
    */
   onDataLoss(): void {
-    this.#lostData = true;
-    this.become('follower', this.#term + DATA_LOSS_TERM_GAP, 0);
+    this.lostData = true;
+    this.become('follower', this.term + DATA_LOSS_TERM_GAP, 0);
   }
 
   /**
@@ -195,8 +167,8 @@ export class CoreState {
    * holds them too. Terms from before the loss are lower by at least `DATA_LOSS_TERM_GAP`.
    */
   #clearLostData(): void {
-    if (this.log.termAt(this.writes.durableIndex) + DATA_LOSS_TERM_GAP <= this.#term) return;
-    this.#lostData = false;
+    if (this.log.termAt(this.writes.durableIndex) + DATA_LOSS_TERM_GAP <= this.term) return;
+    this.lostData = false;
     this.saveVote();
   }
 
@@ -206,16 +178,16 @@ export class CoreState {
    */
   saveVote(): number {
     const isSaved =
-      this.#term === this.#savedTerm &&
-      this.#vote === this.#savedVote &&
-      this.#lostData === this.#savedLostData;
+      this.term === this.#savedTerm &&
+      this.vote === this.#savedVote &&
+      this.lostData === this.#savedLostData;
     if (!isSaved) {
-      this.#savedTerm = this.#term;
-      this.#savedVote = this.#vote;
-      this.#savedLostData = this.#lostData;
+      this.#savedTerm = this.term;
+      this.#savedVote = this.vote;
+      this.#savedLostData = this.lostData;
       this.#voteWrite = this.writes.add(this.now);
-      const [write, term, vote] = [this.#voteWrite, this.#term, this.#vote];
-      this.emit({ type: 'saveVote', write, term, vote, lostData: this.#lostData });
+      const [write, term, vote] = [this.#voteWrite, this.term, this.vote];
+      this.emit({ type: 'saveVote', write, term, vote, lostData: this.lostData });
     }
     return this.#voteWrite;
   }
@@ -224,14 +196,15 @@ export class CoreState {
    * Returns the number of a write for these entries. The term is always written before its entries.
    */
   writeEntries(firstIndex: number, lastIndex: number): number {
-    assert(firstIndex > this.#commit, `entry ${firstIndex} is committed and cannot be replaced`);
+    if (!(firstIndex > this.commit))
+      throw failedAssertion(`entry ${firstIndex} is committed and cannot be replaced`);
     this.saveVote();
     return this.writes.addEntries(firstIndex, lastIndex, this.now);
   }
 
   send(message: Message): void {
     assert(message.to !== this.id, 'a node cannot send a message to itself');
-    this.emit({ type: 'send', message });
+    this.#effects.push({ type: 'send', message });
   }
 
   /**
@@ -249,15 +222,16 @@ export class CoreState {
    * index.
    */
   advanceCommit(index: number): void {
-    assert(index <= this.log.lastIndex, `entry ${index} is committed but not in the log`);
-    this.#commit = Math.max(this.#commit, this.log.groups.endAtOrBefore(index));
+    if (!(index <= this.log.lastIndex))
+      throw failedAssertion(`entry ${index} is committed but not in the log`);
+    this.commit = Math.max(this.commit, this.log.groups.endAtOrBefore(index));
   }
 
   /** Ends the step: saves the vote, reports the commit index, and returns the effects. */
   takeEffects(): readonly CoreEffect[] {
     this.saveVote();
     this.reportCommit();
-    if (this.#lostData) this.#clearLostData();
+    if (this.lostData) this.#clearLostData();
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -266,7 +240,9 @@ export class CoreState {
   reportCommit(): void {
     // A committed entry may not be flushed on this node yet. Only flushed entries may be applied:
     // otherwise a crash could leave a state that is ahead of its log.
-    const index = this.log.groups.endAtOrBefore(Math.min(this.#commit, this.writes.durableIndex));
+    const flushed = Math.min(this.commit, this.writes.durableIndex);
+    if (flushed <= this.#reportedCommit) return;
+    const index = this.log.groups.endAtOrBefore(flushed);
     if (index > this.#reportedCommit) {
       this.#reportedCommit = index;
       this.emit({ type: 'commit', index });

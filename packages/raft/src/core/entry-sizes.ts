@@ -1,10 +1,12 @@
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 
 /**
  * Entries per chunk: a compromise between the memory of a short log and the number of arrays of a
  * long one.
  */
 const CHUNK_ENTRIES = 1_024;
+/** Selects the place of an entry in its chunk. `%` is slow for indexes that are floats. */
+const PLACE_MASK = CHUNK_ENTRIES - 1;
 
 /**
  * The sizes of all entries in the log, stored as running totals. The size of a range is one
@@ -33,7 +35,7 @@ export class EntrySizes {
     const total = this.through(this.#last) + bytes;
     const chunk = this.#chunkOf(this.#last + 1);
     if (chunk === this.#chunks.length) this.#chunks.push(new Float64Array(CHUNK_ENTRIES));
-    this.#chunks[chunk]![placeOf(this.#last + 1)] = total;
+    this.#chunks[chunk]![this.#last & PLACE_MASK] = total;
     this.#last++;
   }
 
@@ -55,8 +57,9 @@ export class EntrySizes {
   /** Returns the running total up to and including `index`. It includes purged entries. */
   through(index: number): number {
     if (index === this.#base) return this.#before;
-    assert(index > this.#base && index <= this.#last, 'the entry is not in the log');
-    return this.#chunks[this.#chunkOf(index)]![placeOf(index)]!;
+    if (!(index > this.#base && index <= this.#last))
+      throw failedAssertion('the entry is not in the log');
+    return this.#chunks[this.#chunkOf(index)]![(index - 1) & PLACE_MASK]!;
   }
 
   /**
@@ -94,9 +97,4 @@ export class EntrySizes {
   #chunkOf(index: number): number {
     return Math.floor((index - 1) / CHUNK_ENTRIES) - Math.floor(this.#base / CHUNK_ENTRIES);
   }
-}
-
-/** Returns the place of an entry in its chunk. `%` is slow for indexes that are floats. */
-function placeOf(index: number): number {
-  return (index - 1) & (CHUNK_ENTRIES - 1);
 }

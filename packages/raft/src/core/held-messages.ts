@@ -5,6 +5,7 @@ import type { Message } from './types.js';
  * answers are then dropped, as if they were lost on the network.
  */
 const MAX_HELD = 4_096;
+const NONE: readonly Message[] = [];
 
 interface HeldMessage {
   readonly write: number;
@@ -29,6 +30,7 @@ export class HeldMessages {
 
   /** Removes and returns all messages that wait for `write` or an earlier write, in order. */
   release(write: number): readonly Message[] {
+    if (this.#held.length === 0) return NONE;
     const released: Message[] = [];
     const kept: HeldMessage[] = [];
     for (const held of this.#held) {

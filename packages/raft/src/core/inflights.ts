@@ -8,49 +8,41 @@ export class Inflights {
   #lastIndexes: Float64Array = new Float64Array(FIRST_CAPACITY);
   #sizes: Float64Array = new Float64Array(FIRST_CAPACITY);
   #start = 0;
-  #count = 0;
-  #bytes = 0;
+  count = 0;
+  bytes = 0;
 
   constructor(maxCount: number) {
     this.#maxCount = maxCount;
   }
 
-  get count(): number {
-    return this.#count;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get isFull(): boolean {
-    return this.#count >= this.#maxCount;
+    return this.count >= this.#maxCount;
   }
 
   /** Adds a request that ends at `lastIndex`. Last indexes rise from call to call. */
   add(lastIndex: number, bytes: number): void {
     assert(!this.isFull, 'too many requests are in flight');
-    if (this.#count === this.#lastIndexes.length) this.#grow();
-    const position = (this.#start + this.#count) % this.#lastIndexes.length;
+    if (this.count === this.#lastIndexes.length) this.#grow();
+    const position = (this.#start + this.count) % this.#lastIndexes.length;
     this.#lastIndexes[position] = lastIndex;
     this.#sizes[position] = bytes;
-    this.#count++;
-    this.#bytes += bytes;
+    this.count++;
+    this.bytes += bytes;
   }
 
   /** Removes all requests that end at or before `index`, which the follower has acknowledged. */
   freeTo(index: number): void {
-    while (this.#count > 0 && this.#lastIndexes[this.#start]! <= index) {
-      this.#bytes -= this.#sizes[this.#start]!;
+    while (this.count > 0 && this.#lastIndexes[this.#start]! <= index) {
+      this.bytes -= this.#sizes[this.#start]!;
       this.#start = (this.#start + 1) % this.#lastIndexes.length;
-      this.#count--;
+      this.count--;
     }
   }
 
   clear(): void {
     this.#start = 0;
-    this.#count = 0;
-    this.#bytes = 0;
+    this.count = 0;
+    this.bytes = 0;
   }
 
   #grow(): void {

@@ -73,7 +73,8 @@ export class Leader {
   #awaitedSince = 0;
   /** The end of the last announced pause. Members do not count as silent before it. */
   #pausedUntil = Number.NEGATIVE_INFINITY;
-  #mustStepDown = false;
+  /** Whether this node must step down at the end of the step. */
+  mustStepDown = false;
 
   /**
    * Appends an empty entry of the new term at once (paper section 8). Committing it also commits
@@ -98,14 +99,9 @@ export class Leader {
     this.#appendNoop(replaces);
   }
 
-  /** Whether this node must step down at the end of the step. */
-  get mustStepDown(): boolean {
-    return this.#mustStepDown;
-  }
-
   /** When the next tick is due. A single-node leader needs no ticks. */
   get deadline(): number {
-    if (this.#peers.size === 0) return Number.POSITIVE_INFINITY;
+    if (this.#peers.all.length === 0) return Number.POSITIVE_INFINITY;
     const { diskDeadline } = this.#state;
     return Math.min(this.#nextHeartbeat, this.#announceAt, this.#transfer.deadline, diskDeadline);
   }
@@ -116,7 +112,7 @@ export class Leader {
 
   /** Returns a new list of the state of each follower. */
   peerStatus(): readonly PeerStatus[] {
-    return [...this.#peers].map((peer) => ({
+    return this.#peers.all.map((peer) => ({
       id: peer.id,
       isRemoved: this.#peers.isRemoved(peer.id),
       isCaughtUp: this.#peers.isCaughtUp(peer.id),
@@ -154,7 +150,7 @@ export class Leader {
     const { now, isFull, options } = this.#state;
     const silent = now - options.electionTimeoutMs;
     let isAnyFull = isFull;
-    for (const peer of this.#peers) isAnyFull ||= peer.isFull;
+    for (const peer of this.#peers.all) isAnyFull ||= peer.isFull;
     // Silent members count as full, but only if at least one member has reported a full disk.
     if (!isAnyFull) return false;
     const hasSpace = (peer: Progress) => (peer.isFull || peer.lastHeard <= silent ? 0 : 1);
@@ -175,7 +171,8 @@ export class Leader {
     const silent = now - KEEP_LOG_TIMEOUTS * options.electionTimeoutMs;
     const unretained = log.firstWithin(log.lastIndex, retainedBytes) - 1;
     let needed = Number.POSITIVE_INFINITY;
-    for (const { id, state, match, lastHeard, lastIndexWhenHeard, installedAt } of this.#peers) {
+    for (const { id, state, match, lastHeard, lastIndexWhenHeard, installedAt } of this.#peers
+      .all) {
       if (this.#peers.isRemoved(id)) continue;
       if (onlyReceivers && state !== 'snapshot' && !Number.isFinite(installedAt)) continue;
       const isResponding = lastHeard + options.electionTimeoutMs > now;
@@ -199,7 +196,8 @@ export class Leader {
     if (this.#transfer.target !== 0 || this.#changes.isRemoved) return 'transferring';
     const { term, log, commit, options } = this.#state;
     const uncommitted = log.bytesBetween(commit + 1, log.lastIndex);
-    const proposed = sizes.reduce((sum, bytes) => sum + bytes, 0);
+    let proposed = 0;
+    for (const bytes of sizes) proposed += bytes;
     // The size of an atomic entry group is not counted. It may exceed the limit by itself, and
     // would then be refused for as long as the log is busy.
     const isTooMuch = uncommitted + (isGroup ? 0 : proposed) > options.maxUncommittedBytes;
@@ -238,13 +236,14 @@ export class Leader {
    * not extended.
    */
   excuse(ms: number): void {
-    for (const peer of this.#peers) peer.lastHeard = Math.min(peer.lastHeard + ms, this.#state.now);
+    for (const peer of this.#peers.all)
+      peer.lastHeard = Math.min(peer.lastHeard + ms, this.#state.now);
   }
 
   /** Steps down, and asks the most up-to-date voter to campaign. */
   resign(): void {
     this.#transfer.transferNow();
-    this.#mustStepDown = true;
+    this.mustStepDown = true;
   }
 
   /** Starts a membership change. Returns the reason if it is refused. */
@@ -274,15 +273,15 @@ export class Leader {
     if (now < this.#nextHeartbeat) return;
     const contact = this.#peers.reachedByQuorum((peer) => peer.lastHeard, now);
     if (Math.max(contact, this.#pausedUntil) + options.electionTimeoutMs <= now) {
-      this.#mustStepDown = true;
+      this.mustStepDown = true;
       return;
     }
     if (this.#isCommitStalled() && this.#transfer.transferToShorterLog()) {
-      this.#mustStepDown = true;
+      this.mustStepDown = true;
       return;
     }
     if (this.#isCommitOverdue()) {
-      for (const peer of this.#peers) this.#replication.allowBacklog(peer);
+      for (const peer of this.#peers.all) this.#replication.allowBacklog(peer);
     }
     this.#peers.dropRemoved();
     this.#peers.markCommit();
@@ -441,7 +440,7 @@ export class Leader {
   #announceCommitSoon(): void {
     const { commit, log, now } = this.#state;
     if (commit < log.lastIndex) return;
-    for (const peer of this.#peers) {
+    for (const peer of this.#peers.all) {
       if (peer.lacksCommit(commit))
         this.#announceAt = Math.min(this.#announceAt, now + ANNOUNCE_COMMIT_MS);
     }
@@ -453,14 +452,14 @@ export class Leader {
    */
   #announceCommit(): void {
     this.#announceAt = Number.POSITIVE_INFINITY;
-    for (const peer of this.#peers) {
+    for (const peer of this.#peers.all) {
       if (peer.lacksCommit(this.#state.commit)) this.#replication.probe(peer);
     }
   }
 
   /** Tells removed members the new commit index at once. The next leader does not send to them. */
   #notifyRemoved(): void {
-    for (const peer of this.#peers) {
+    for (const peer of this.#peers.all) {
       if (this.#peers.isRemoved(peer.id)) this.#replication.probe(peer);
     }
   }
@@ -489,7 +488,7 @@ export class Leader {
 
   #sendToAll(): void {
     this.#announceAt = Number.POSITIVE_INFINITY;
-    for (const peer of this.#peers) this.#replication.send(peer);
+    for (const peer of this.#peers.all) this.#replication.send(peer);
   }
 
   #startReadRound(): void {
@@ -507,7 +506,7 @@ export class Leader {
     this.#lease.beginRound();
     const { id: from, term, commit, round, now } = this.#state;
     const pauseMs = Math.ceil(this.#pausedUntil - now);
-    for (const peer of this.#peers) {
+    for (const peer of this.#peers.all) {
       const heartbeat: Heartbeat = {
         type: 'heartbeat',
         from,

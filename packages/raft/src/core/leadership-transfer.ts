@@ -20,10 +20,12 @@ const DRAIN_TIMEOUTS = 10;
 export class LeadershipTransfer {
   readonly #state: CoreState;
   readonly #peers: Peers;
-  #target: NodeId = 0;
+  /** The next leader, or 0 if no transfer is in progress. */
+  target: NodeId = 0;
   /** The target of the last transfer, or 0 if there was none. */
   #lastTarget: NodeId = 0;
-  #deadline = Number.POSITIVE_INFINITY;
+  /** When the transfer is given up. */
+  deadline: number = Number.POSITIVE_INFINITY;
   #isTargetAsked = false;
   #askedAt = 0;
   #drains = false;
@@ -33,16 +35,6 @@ export class LeadershipTransfer {
   constructor(state: CoreState, peers: Peers) {
     this.#state = state;
     this.#peers = peers;
-  }
-
-  /** The next leader, or 0 if no transfer is in progress. */
-  get target(): NodeId {
-    return this.#target;
-  }
-
-  /** When the transfer is given up. */
-  get deadline(): number {
-    return this.#deadline;
   }
 
   /**
@@ -62,8 +54,8 @@ export class LeadershipTransfer {
   begin(target: NodeId, drains: boolean): TransferRefusal | undefined {
     const { id, log, now, options } = this.#state;
     const chosen = target === 0 ? this.#nextVoter(drains) : target;
-    if (this.#target !== 0) {
-      const message = `leadership is already being transferred to node ${this.#target}`;
+    if (this.target !== 0) {
+      const message = `leadership is already being transferred to node ${this.target}`;
       return { reason: 'transferUnderWay', message };
     }
     if (chosen === id || (chosen !== 0 && !log.members.voters.includes(chosen))) {
@@ -75,10 +67,10 @@ export class LeadershipTransfer {
         chosen === 0 ? 'no other voter is up to date' : `node ${chosen} is not up to date`;
       return { reason: 'notCaughtUp', message: `${message}; try again later` };
     }
-    this.#target = chosen;
+    this.target = chosen;
     this.#lastTarget = chosen;
     this.#drains = drains;
-    this.#deadline = now + options.electionTimeoutMs;
+    this.deadline = now + options.electionTimeoutMs;
     this.#renewDeadline();
     this.#isTargetAsked = false;
     this.#state.emit({ type: 'transferStarted', target: chosen });
@@ -91,30 +83,30 @@ export class LeadershipTransfer {
    * every earlier proposal is then known on this node.
    */
   advance(): void {
-    if (this.#target === 0 || this.#isTargetAsked) return;
+    if (this.target === 0 || this.#isTargetAsked) return;
     const { log, commit } = this.#state;
     if (commit > this.#drainedTo) this.#renewDeadline();
-    if (commit < log.lastIndex || this.#peers.get(this.#target)?.match !== log.lastIndex) return;
+    if (commit < log.lastIndex || this.#peers.get(this.target)?.match !== log.lastIndex) return;
     this.#isTargetAsked = true;
-    this.#sendTimeoutNow(this.#target);
+    this.#sendTimeoutNow(this.target);
     // Proposals that were accepted during the election would end with an unknown outcome.
     this.#renewDeadline();
   }
 
   /** Gives up at once, unless the target may already be campaigning. */
   cancel(): void {
-    if (this.#target === 0 || this.#isTargetAsked) return;
-    this.#deadline = this.#state.now;
+    if (this.target === 0 || this.#isTargetAsked) return;
+    this.deadline = this.#state.now;
     this.expire();
   }
 
   /** Gives up when the transfer has taken too long. */
   expire(): void {
-    if (this.#state.now < this.#deadline) return;
-    this.#state.emit({ type: 'transferFailed', target: this.#target });
-    this.#target = 0;
+    if (this.#state.now < this.deadline) return;
+    this.#state.emit({ type: 'transferFailed', target: this.target });
+    this.target = 0;
     this.#isTargetAsked = false;
-    this.#deadline = Number.POSITIVE_INFINITY;
+    this.deadline = Number.POSITIVE_INFINITY;
   }
 
   /**
@@ -139,7 +131,7 @@ export class LeadershipTransfer {
     if (this.#peers.reachedByQuorum((peer) => (this.#isResponding(peer) ? 1 : 0), 0) === 0)
       return false;
     const needed = this.#peers.reachedByQuorum((peer) => peer.match, Number.POSITIVE_INFINITY);
-    const successor = [...this.#peers]
+    const successor = this.#peers.all
       .filter(
         (peer) => peer.match >= needed && this.#isResponding(peer) && voters.includes(peer.id),
       )
@@ -165,7 +157,7 @@ export class LeadershipTransfer {
     const { log } = this.#state;
     let best: NodeId = 0;
     let most = 0;
-    for (const peer of this.#peers) {
+    for (const peer of this.#peers.all) {
       const { id, match } = peer;
       if (!this.#isResponding(peer) || match <= most || !log.members.voters.includes(id)) continue;
       best = id;
@@ -183,7 +175,7 @@ export class LeadershipTransfer {
     const { commit, log, now, options } = this.#state;
     const timeouts = commit < log.lastIndex ? DRAIN_TIMEOUTS : 1;
     this.#drainedTo = commit;
-    this.#deadline = now + timeouts * options.electionTimeoutMs;
+    this.deadline = now + timeouts * options.electionTimeoutMs;
   }
 
   #isResponding({ lastHeard }: Progress): boolean {

@@ -67,7 +67,7 @@ export class Lease {
   /** Ends the lease. Answers to earlier rounds that are still on their way do not renew it. */
   end(): void {
     this.#rounds.length = 0;
-    for (const peer of this.#peers) peer.leaseEnd = Number.NEGATIVE_INFINITY;
+    for (const peer of this.#peers.all) peer.leaseEnd = Number.NEGATIVE_INFINITY;
   }
 
   isValidAt(now: number): boolean {

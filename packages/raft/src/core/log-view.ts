@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import { isOnlyVoter, NO_MEMBERS } from './configuration.js';
 import { EntryGroups } from './entry-groups.js';
 import { EntrySizes } from './entry-sizes.js';
@@ -20,38 +20,26 @@ export class LogView {
    * The configuration at the base and all later ones, in log order. When the last one is truncated,
    * the one before it is in force again.
    */
-  readonly #configurations: IndexedConfiguration[];
-  #baseIndex: number;
+  readonly #configurations: IndexedConfiguration[] = [];
+  /** The last index that was purged, or 0. Only its term is known. */
+  baseIndex: number;
+  lastIndex: number;
+  /** The configuration in force: the last one in the log, committed or not. */
+  configuration: IndexedConfiguration | undefined;
+  /** The members of that configuration. */
+  members: Configuration = NO_MEMBERS;
 
   constructor({ index, term, configuration }: LogBase, batches: Iterable<EntryBatch>) {
-    this.#baseIndex = index;
+    this.baseIndex = index;
+    this.lastIndex = index;
     this.#terms = new TermRuns(index, term);
     this.#sizes = new EntrySizes(index);
-    this.#configurations = configuration === undefined ? [] : [configuration];
+    if (configuration !== undefined) this.#configure(configuration);
     for (const batch of batches) this.append(batch, batch.firstIndex);
-  }
-
-  /** The last index that was purged, or 0. Only its term is known. */
-  get baseIndex(): number {
-    return this.#baseIndex;
-  }
-
-  get lastIndex(): number {
-    return this.#sizes.lastIndex;
   }
 
   get lastTerm(): number {
     return this.#terms.lastTerm;
-  }
-
-  /** The configuration in force: the last one in the log, committed or not. */
-  get configuration(): IndexedConfiguration | undefined {
-    return this.#configurations.at(-1);
-  }
-
-  /** The members of that configuration. */
-  get members(): Configuration {
-    return this.configuration?.configuration ?? NO_MEMBERS;
   }
 
   /** Whether `id` is the only voter in all configurations of the log. */
@@ -69,14 +57,14 @@ export class LogView {
 
   /** Returns the term of an entry in the log or of the base. */
   termAt(index: number): number {
-    const isInLog = index >= this.#baseIndex && index <= this.lastIndex;
-    assert(isInLog, `entry ${index} is not in the log`);
+    const isInLog = index >= this.baseIndex && index <= this.lastIndex;
+    if (!isInLog) throw failedAssertion(`entry ${index} is not in the log`);
     return this.#terms.termAt(index);
   }
 
   /** Whether the log has this entry, or starts right after it. */
   hasEntry(index: number, term: number): boolean {
-    return index >= this.#baseIndex && index <= this.lastIndex && this.termAt(index) === term;
+    return index >= this.baseIndex && index <= this.lastIndex && this.termAt(index) === term;
   }
 
   /** Returns the base of a log that starts after `index`. */
@@ -93,17 +81,16 @@ export class LogView {
     this.groups.purge(index);
     const kept = this.#configurations.indexOf(base.configuration!);
     if (kept > 0) this.#configurations.splice(0, kept);
-    this.#baseIndex = index;
+    this.baseIndex = index;
     return base;
   }
 
   /** Appends the entries of a batch from `fromIndex` on, which must be `lastIndex + 1`. */
   append(batch: EntryBatch, fromIndex: number): void {
-    assert(
-      fromIndex === this.lastIndex + 1,
-      `entry ${fromIndex} cannot follow entry ${this.lastIndex}`,
-    );
-    assert(batch.firstIndex <= fromIndex, `the batch starts after entry ${fromIndex}`);
+    if (fromIndex !== this.lastIndex + 1)
+      throw failedAssertion(`entry ${fromIndex} cannot follow entry ${this.lastIndex}`);
+    if (!(batch.firstIndex <= fromIndex))
+      throw failedAssertion(`the batch starts after entry ${fromIndex}`);
     const end = batch.firstIndex + batch.count;
     if (fromIndex < end) {
       // Terms never fall, so the terms after the first entry of the last term need no lookup.
@@ -124,7 +111,7 @@ export class LogView {
         configuration.index > last && configuration.index < end,
         'the configurations of a batch are out of order',
       );
-      this.#configurations.push(configuration);
+      this.#configure(configuration);
     }
   }
 
@@ -132,22 +119,32 @@ export class LogView {
   appendOne(term: number, bytes: number): void {
     this.#terms.append(this.lastIndex + 1, term);
     this.#sizes.append(bytes);
+    this.lastIndex++;
   }
 
   /** Appends a configuration, which is in force at once. */
   appendConfiguration(term: number, bytes: number, configuration: Configuration): void {
     this.appendOne(term, bytes);
-    this.#configurations.push({ index: this.lastIndex, configuration });
+    this.#configure({ index: this.lastIndex, configuration });
+  }
+
+  /** Adds a configuration, if there is one, and puts the last one in force. */
+  #configure(added?: IndexedConfiguration): void {
+    if (added !== undefined) this.#configurations.push(added);
+    this.configuration = this.#configurations.at(-1);
+    this.members = this.configuration?.configuration ?? NO_MEMBERS;
   }
 
   /** Removes the entries from `index` on, with their configurations. */
   truncate(index: number): void {
-    const isInLog = index > this.#baseIndex && index <= this.lastIndex;
+    const isInLog = index > this.baseIndex && index <= this.lastIndex;
     assert(isInLog, `entry ${index} is not in the log`);
     this.#terms.truncate(index);
     this.#sizes.truncate(index);
     this.groups.truncate(index);
-    while ((this.configuration?.index ?? 0) >= index) this.#configurations.pop();
+    this.lastIndex = index - 1;
+    while ((this.#configurations.at(-1)?.index ?? 0) >= index) this.#configurations.pop();
+    this.#configure();
   }
 
   /**

@@ -75,8 +75,9 @@ export class MembershipChanges {
    * earlier leader may have started the joint phase.
    */
   nextConfiguration(): Configuration | undefined {
-    const { log, hasCommittedInTerm } = this.#state;
-    if (!isJoint(log.members) || !this.#isCommitted || !hasCommittedInTerm) return undefined;
+    const { log } = this.#state;
+    if (!isJoint(log.members) || !this.#isCommitted || !this.#state.hasCommittedInTerm)
+      return undefined;
     return leaveJoint(log.members);
   }
 

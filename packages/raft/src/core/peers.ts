@@ -12,7 +12,9 @@ const REMOVAL_NOTICE_TIMEOUTS = 2;
  * A removed member must learn that its removal is committed, or it would ask for votes forever. Its
  * answers do not say whether it knows, so each heartbeat tells it again.
  */
-export class Peers implements Iterable<Progress> {
+export class Peers {
+  /** The same peers as in `#peers`. */
+  all: readonly Progress[] = [];
   readonly #state: CoreState;
   readonly #peers = new Map<NodeId, Progress>();
   /** Removed members, and the time until when the leader sends to them. */
@@ -28,14 +30,6 @@ export class Peers implements Iterable<Progress> {
     this.#olderCommit = this.#newerCommit = state.log.lastIndex;
     this.#markedAt = state.now;
     this.updateMembers();
-  }
-
-  get size(): number {
-    return this.#peers.size;
-  }
-
-  [Symbol.iterator](): Iterator<Progress> {
-    return this.#peers.values();
   }
 
   get(id: NodeId): Progress | undefined {
@@ -93,6 +87,7 @@ export class Peers implements Iterable<Progress> {
       if (members.includes(id) || this.#removed.has(id)) continue;
       this.#removed.set(id, until);
     }
+    this.all = [...this.#peers.values()];
   }
 
   /** Stops sending to removed members when their time is over. */
@@ -101,6 +96,7 @@ export class Peers implements Iterable<Progress> {
       if (this.#state.now < until) continue;
       this.#removed.delete(id);
       this.#peers.delete(id);
+      this.all = [...this.#peers.values()];
     }
   }
 

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import { Backlog } from './backlog.js';
 import { Inflights } from './inflights.js';
 import type { NodeId } from './types.js';
@@ -20,7 +20,7 @@ const MAX_PAUSE_DOUBLINGS = 4;
  *     match              next           last index
  *       ├─── in flight ────┤── to be sent ──┤
  *
- * Invariant: `0 <= match < next`.
+ * Invariant: `0 <= match < next`. Only the methods change these two and `state`.
  */
 export class Progress {
   readonly id: NodeId;
@@ -56,9 +56,11 @@ export class Progress {
   /** In state `probe`: whether a request is waiting for its answer. */
   isProbeSent = false;
   #failedSnapshots = 0;
-  #state: ProgressState = 'probe';
-  #match = 0;
-  #next: number;
+  state: ProgressState = 'probe';
+  /** The last index that the follower has acknowledged in this term. */
+  match = 0;
+  /** The index of the next entry to send. */
+  next: number;
   /** The leader's last index when the current catch-up round started, and the start time. */
   #catchUpEnd: number;
   #catchUpStart: number;
@@ -68,7 +70,7 @@ export class Progress {
   constructor(id: NodeId, next: number, now: number, maxInflightAppends: number) {
     assert(next >= 1, `next is ${next}, less than the first index`);
     this.id = id;
-    this.#next = next;
+    this.next = next;
     this.lastHeard = now;
     this.lastIndexWhenHeard = next - 1;
     this.#catchUpEnd = next - 1;
@@ -76,43 +78,30 @@ export class Progress {
     this.inflights = new Inflights(maxInflightAppends);
   }
 
-  get state(): ProgressState {
-    return this.#state;
-  }
-
-  /** The last index that the follower has acknowledged in this term. */
-  get match(): number {
-    return this.#match;
-  }
-
-  /** The index of the next entry to send. */
-  get next(): number {
-    return this.#next;
-  }
-
   /**
    * Whether the follower waits for commits, and no append request has told it of this commit index.
    */
   lacksCommit(commit: number): boolean {
-    return this.awaitsCommit && this.#state === 'replicate' && this.sentCommit < commit;
+    return this.awaitsCommit && this.state === 'replicate' && this.sentCommit < commit;
   }
 
   /** A request with the entries from `next` to `lastIndex`, of `bytes` bytes, was sent. */
   onSent(lastIndex: number, bytes: number): void {
-    assert(this.#state === 'replicate', `entries were sent in state ${this.#state}`);
-    assert(lastIndex >= this.#next, 'the request has no entries');
+    if (this.state !== 'replicate')
+      throw failedAssertion(`entries were sent in state ${this.state}`);
+    assert(lastIndex >= this.next, 'the request has no entries');
     this.inflights.add(lastIndex, bytes);
-    this.#next = lastIndex + 1;
+    this.next = lastIndex + 1;
   }
 
   /** The follower has acknowledged all entries up to `index`. Returns false if this is not new. */
   onAccepted(index: number): boolean {
-    const isHigher = index > this.#match;
-    if (!isHigher && (index < this.#match || this.#state !== 'probe')) return false;
-    this.#match = index;
-    if (this.#state === 'probe') this.#become('replicate', this.#match + 1);
-    else if (this.#state === 'replicate') {
-      this.#next = Math.max(this.#next, index + 1);
+    const isHigher = index > this.match;
+    if (!isHigher && (index < this.match || this.state !== 'probe')) return false;
+    this.match = index;
+    if (this.state === 'probe') this.#become('replicate', this.match + 1);
+    else if (this.state === 'replicate') {
+      this.next = Math.max(this.next, index + 1);
       this.inflights.freeTo(index);
     }
     return true;
@@ -123,7 +112,7 @@ export class Progress {
    * start (dissertation 4.2.1), and starts the next one.
    */
   updateCatchUpRound(now: number, lastIndex: number): void {
-    if (this.#match < this.#catchUpEnd) return;
+    if (this.match < this.#catchUpEnd) return;
     this.#catchUpMs = now - this.#catchUpStart;
     this.#catchUpEnd = lastIndex;
     this.#catchUpStart = now;
@@ -134,8 +123,8 @@ export class Progress {
    * `withinMs`. Decisions that need its vote are then not delayed for longer than that.
    */
   isCaughtUp(now: number, lastIndex: number, withinMs: number): boolean {
-    if (this.#match === 0 || this.lastHeard + withinMs <= now) return false;
-    if (this.#match >= lastIndex) return true;
+    if (this.match === 0 || this.lastHeard + withinMs <= now) return false;
+    if (this.match >= lastIndex) return true;
     return this.#catchUpMs <= withinMs && now - this.#catchUpStart <= withinMs;
   }
 
@@ -144,27 +133,27 @@ export class Progress {
    * largest index that may match. Returns false for late answers, which change nothing.
    */
   onRejected(index: number, hint: number): boolean {
-    if (this.#state === 'replicate') {
-      if (index <= this.#match) return false;
+    if (this.state === 'replicate') {
+      if (index <= this.match) return false;
       // A request was lost. The follower still has all acknowledged entries.
-      this.#become('probe', this.#match + 1);
+      this.#become('probe', this.match + 1);
       return true;
     }
-    if (this.#state === 'snapshot') return false;
-    if (index !== this.#next - 1 || index <= this.#match) return false;
-    this.#become('probe', Math.max(this.#match + 1, Math.min(index, hint + 1)));
+    if (this.state === 'snapshot') return false;
+    if (index !== this.next - 1 || index <= this.match) return false;
+    this.#become('probe', Math.max(this.match + 1, Math.min(index, hint + 1)));
     return true;
   }
 
   /** A snapshot transfer has started. The follower is sent no entries until it ends. */
   onSnapshotStarted(): void {
-    this.#become('snapshot', this.#next);
+    this.#become('snapshot', this.next);
   }
 
   /** The follower has a snapshot with the entries up to `index`. The next request verifies it. */
   onSnapshotInstalled(index: number, now: number): void {
     this.installedAt = now;
-    this.#become('probe', Math.max(this.#match, index) + 1);
+    this.#become('probe', Math.max(this.match, index) + 1);
     this.#failedSnapshots = 0;
   }
 
@@ -179,10 +168,10 @@ export class Progress {
   }
 
   #become(state: ProgressState, next: number): void {
-    this.#state = state;
-    this.#next = next;
+    this.state = state;
+    this.next = next;
     this.isProbeSent = false;
     this.inflights.clear();
-    assert(this.#match < this.#next, 'match must be less than next');
+    assert(this.match < this.next, 'match must be less than next');
   }
 }

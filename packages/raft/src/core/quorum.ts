@@ -22,18 +22,19 @@ export function reachedByQuorum(sets: VoterSets, getValue: (voter: NodeId) => nu
 
 /**
  * An empty set returns `Infinity`, so that it does not affect the minimum of the two sets.
- * Comparing each voter with all others is faster than sorting for so few voters, and allocates
- * nothing.
+ * Comparing each voter with all others is faster than sorting for so few voters.
  */
 function reachedByMajority(voters: readonly NodeId[], getValue: (voter: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
+  const values = new Array<number>(voters.length);
+  for (let at = 0; at < voters.length; at++) values[at] = getValue(voters[at]!);
+  const needed = majority(voters.length);
   let reached = Number.NEGATIVE_INFINITY;
-  for (const voter of voters) {
-    const value = getValue(voter);
+  for (const value of values) {
     if (value <= reached) continue;
     let count = 0;
-    for (const other of voters) if (getValue(other) >= value) count++;
-    if (count >= majority(voters.length)) reached = value;
+    for (const other of values) if (other >= value) count++;
+    if (count >= needed) reached = value;
   }
   return reached;
 }

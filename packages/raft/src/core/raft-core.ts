@@ -124,7 +124,8 @@ export class RaftCore {
 
   /** The size of all entries in the log. */
   get logBytes(): number {
-    return this.bytesBetween(this.baseIndex + 1, this.lastIndex);
+    const { log } = this.#state;
+    return log.bytesBetween(log.baseIndex + 1, log.lastIndex);
   }
 
   /** Returns the size of the entries from `firstIndex` to `lastIndex`, which are in the log. */
@@ -284,7 +285,7 @@ export class RaftCore {
       // Reports the commit index first, so that the driver completes committed proposals before it
       // learns that this node no longer leads.
       this.#state.reportCommit();
-      this.#follow(this.term, 0);
+      this.#follow(this.#state.term, 0);
     }
     this.#followerReads.checkLeader();
     return this.#state.takeEffects();
@@ -307,7 +308,7 @@ export class RaftCore {
     if (isFull === this.isFull) return;
     this.#state.isFull = isFull;
     const { leader } = this.#state;
-    if (leader !== 0 && leader !== this.id) this.#follower.sendHeartbeatResponse(leader, 0);
+    if (leader !== 0 && leader !== this.#state.id) this.#follower.sendHeartbeatResponse(leader, 0);
   }
 
   #read(id: number, level: ReadLevel): void {
@@ -341,8 +342,8 @@ export class RaftCore {
   #onFlushed(write: number): void {
     this.#state.writes.flushed(write);
     for (const message of this.#state.heldMessages.release(write)) {
-      if (message.type === 'voteRequest' && this.role !== 'candidate') continue;
-      if (message.to !== this.id) this.#state.send(message);
+      if (message.type === 'voteRequest' && this.#state.role !== 'candidate') continue;
+      if (message.to !== this.#state.id) this.#state.send(message);
       // A candidate's vote for itself is a held message like all other votes.
       else if (message.type === 'voteResponse') this.#onVoteResponse(message);
     }
@@ -350,15 +351,15 @@ export class RaftCore {
   }
 
   #onMessage(message: Message, entries: EntryBatch | undefined): void {
-    if (message.to !== this.id || message.from === this.id) return;
+    if (message.to !== this.#state.id || message.from === this.#state.id) return;
     if (!isValidMessage(message, entries)) return;
     if (message.type === 'voteRequest' && this.#election.ignores(message)) return;
-    if (message.term > this.term && isInTermOfMessage(message)) {
+    if (message.term > this.#state.term && isInTermOfMessage(message)) {
       this.#follow(message.term, isFromLeader(message) ? message.from : 0);
     }
     if (message.type === 'preVoteRequest') this.#election.onPreVoteRequest(message);
     else if (message.type === 'preVoteResponse') this.#election.onPreVoteResponse(message);
-    else if (message.term < this.term) this.#answerOldTerm(message);
+    else if (message.term < this.#state.term) this.#answerOldTerm(message);
     else this.#dispatch(message, entries);
   }
 
@@ -414,14 +415,14 @@ export class RaftCore {
   #heardFromLeader(sender: NodeId): boolean {
     const { leader } = this.#state;
     if (leader !== 0 && leader !== sender) return false;
-    this.#follow(this.term, sender);
+    this.#follow(this.#state.term, sender);
     this.#election.heardFromLeader();
     return true;
   }
 
   #onVoteResponse(message: VoteResponse): void {
     if (!this.#election.onVoteResponse(message)) return;
-    this.#state.become('leader', this.term, this.id);
+    this.#state.become('leader', this.#state.term, this.#state.id);
     this.#leader = new Leader(this.#state);
   }
 

@@ -22,7 +22,7 @@ export class TermRuns {
   }
 
   append(index: number, term: number): void {
-    if (term === this.lastTerm) return;
+    if (term === this.#terms.at(-1)) return;
     assert(
       Number.isSafeInteger(term) && term > this.lastTerm,
       `term ${term} follows a higher term`,

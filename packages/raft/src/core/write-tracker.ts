@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 
 interface EntryWrite {
   readonly write: number;
@@ -14,19 +14,15 @@ interface EntryWrite {
 export class WriteTracker {
   #last = 0;
   #flushed = 0;
-  #durableIndex: number;
+  /** The entries up to this index are flushed. */
+  durableIndex: number;
   /** Unflushed writes of entries, in order. Their last indexes never fall. */
-  #pending: EntryWrite[] = [];
+  readonly #pending: EntryWrite[] = [];
   /** Times of unflushed writes. Writes of the same time share one element. */
   #times: { readonly write: number; readonly at: number }[] = [];
 
   constructor(durableIndex: number) {
-    this.#durableIndex = durableIndex;
-  }
-
-  /** The entries up to this index are flushed. */
-  get durableIndex(): number {
-    return this.#durableIndex;
+    this.durableIndex = durableIndex;
   }
 
   /** The time of the oldest unflushed write, or `Infinity` if there is none. */
@@ -65,7 +61,7 @@ export class WriteTracker {
    * on.
    */
   addEntries(firstIndex: number, lastIndex: number, now: number): number {
-    this.#durableIndex = Math.min(this.#durableIndex, firstIndex - 1);
+    this.durableIndex = Math.min(this.durableIndex, firstIndex - 1);
     if ((this.#pending.at(-1)?.lastIndex ?? 0) >= firstIndex) this.#truncatePending(firstIndex);
     const write = this.add(now);
     this.#pending.push({ write, lastIndex });
@@ -83,23 +79,16 @@ export class WriteTracker {
 
   /** All writes up to `write` are flushed. */
   flushed(write: number): void {
-    assert(write >= 0 && write <= this.#last, `write ${write} does not exist`);
+    if (!(write >= 0 && write <= this.#last))
+      throw failedAssertion(`write ${write} does not exist`);
     this.#flushed = Math.max(this.#flushed, write);
-    let done = 0;
-    for (const pending of this.#pending) {
-      if (pending.write > write) break;
-      this.#durableIndex = Math.max(this.#durableIndex, pending.lastIndex);
-      done++;
+    while (this.#pending.length > 0 && this.#pending[0]!.write <= write) {
+      this.durableIndex = Math.max(this.durableIndex, this.#pending.shift()!.lastIndex);
     }
-    if (done > 0) this.#pending.splice(0, done);
-    this.#dropFlushedTimes();
-  }
-
-  /** Keeps the time of the oldest unflushed write and of later ones. */
-  #dropFlushedTimes(): void {
-    const oldest = this.#flushed + 1;
-    if (oldest > this.#last) this.#times = [];
-    while (this.#times.length > 1 && this.#times[1]!.write <= oldest) this.#times.shift();
+    // The time of the oldest unflushed write stays.
+    const times = this.#times;
+    while (times.length > 0 && (times[1]?.write ?? this.#last + 1) <= this.#flushed + 1)
+      times.shift();
   }
 
   isFlushed(write: number): boolean {
@@ -111,9 +100,9 @@ export class WriteTracker {
    * flushed.
    */
   writeOf(index: number): number {
-    if (index <= this.#durableIndex) return 0;
+    if (index <= this.durableIndex) return 0;
     const pending = this.#pending.find(({ lastIndex }) => lastIndex >= index);
-    assert(pending !== undefined, `entry ${index} was not written`);
+    if (pending === undefined) throw failedAssertion(`entry ${index} was not written`);
     return pending.write;
   }
 }

@@ -30,8 +30,8 @@ export class CoreRunner {
   /** The busy time that has been reported to the core so far. */
   #told: BusyTime;
   #jumps: number | undefined;
-  #isStepping = false;
-  #isStopped = false;
+  isStepping = false;
+  isStopped = false;
   #timer: { readonly due: number; readonly cancel: () => void } | undefined;
 
   constructor(
@@ -64,17 +64,9 @@ export class CoreRunner {
     return false;
   }
 
-  get isStepping(): boolean {
-    return this.#isStepping;
-  }
-
-  get isStopped(): boolean {
-    return this.#isStopped;
-  }
-
   step(event: Event): void {
-    assert(!this.#isStepping, 'an effect must not step the core');
-    this.#isStepping = true;
+    assert(!this.isStepping, 'an effect must not step the core');
+    this.isStepping = true;
     this.now = event.now;
     try {
       if (this.#busyTime.heldUpMs !== this.#told.heldUpMs) this.#tellBusyTime(event.now);
@@ -83,9 +75,9 @@ export class CoreRunner {
     } catch (thrown) {
       this.#handlers.failed(DleError.from(thrown));
     } finally {
-      this.#isStepping = false;
+      this.isStepping = false;
     }
-    if (this.#isStopped) return;
+    if (this.isStopped) return;
     this.#setTimer(this.#core.deadline);
     this.#handlers.stepped(event);
   }
@@ -96,14 +88,14 @@ export class CoreRunner {
    */
   runSoon(action: () => void): void {
     const run = (): void => {
-      if (!this.#isStopped) action();
+      if (!this.isStopped) action();
     };
-    if (this.#isStepping) this.#clock.defer(run);
+    if (this.isStepping) this.#clock.defer(run);
     else run();
   }
 
   stop(): void {
-    this.#isStopped = true;
+    this.isStopped = true;
     this.#timer?.cancel();
     this.#timer = undefined;
   }

@@ -8,7 +8,7 @@ export type WriteEffect = Extract<CoreEffect, { readonly write: number }>;
 export class EffectWriter<P extends Proposal> {
   readonly #log: LogPort<P>;
   /** Unflushed writes, in order. */
-  #unflushed: { readonly write: number; readonly ticket: number }[] = [];
+  readonly #unflushed: { readonly write: number; readonly ticket: number }[] = [];
   /** The last write, if it has proposed entries. */
   #proposed: { readonly firstIndex: number; readonly bytes: number } | undefined;
 
@@ -19,7 +19,8 @@ export class EffectWriter<P extends Proposal> {
   /** @param proposals the content of an `appendProposed` effect; otherwise empty. */
   write(effect: WriteEffect, proposals: readonly P[]): void {
     this.#unflushed.push({ write: effect.write, ticket: this.#append(effect, proposals) });
-    const bytes = proposals.reduce((sum, proposal) => sum + proposal.bytes, 0);
+    let bytes = 0;
+    for (const proposal of proposals) bytes += proposal.bytes;
     this.#proposed =
       effect.type === 'appendProposed' ? { firstIndex: effect.firstIndex, bytes } : undefined;
   }
@@ -40,9 +41,10 @@ export class EffectWriter<P extends Proposal> {
    * made durable, or undefined if there is none.
    */
   flushed(ticket: number): number | undefined {
-    let done = 0;
-    while (done < this.#unflushed.length && this.#unflushed[done]!.ticket <= ticket) done++;
-    return this.#unflushed.splice(0, done).at(-1)?.write;
+    const unflushed = this.#unflushed;
+    let write: number | undefined;
+    while (unflushed.length > 0 && unflushed[0]!.ticket <= ticket) write = unflushed.shift()!.write;
+    return write;
   }
 
   #append(effect: WriteEffect, proposals: readonly P[]): number {

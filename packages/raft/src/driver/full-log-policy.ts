@@ -42,7 +42,9 @@ export class FullLogPolicy {
 
   /** Checks for free space after each step of the core. */
   onStep(): void {
-    this.#components.space.retry();
+    const { core, space } = this.#components;
+    if (space.refusal === undefined && !core.isFull) return;
+    space.retry();
     this.#reportDiskSpace();
   }
 

@@ -26,7 +26,8 @@ export class LogSpace<P extends Proposal> {
   heldByAll = 0;
   readonly #components: LogSpaceComponents<P>;
   readonly #timeoutMs: number;
-  #refusal: DleError | undefined;
+  /** Why the log refuses entries. Undefined if it accepts them. */
+  refusal: DleError | undefined;
   /** The smallest number of bytes that was refused. */
   #refusedBytes = 0;
   #overdueAt = 0;
@@ -39,13 +40,8 @@ export class LogSpace<P extends Proposal> {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Why the log refuses entries. Undefined if it accepts them. */
-  get refusal(): DleError | undefined {
-    return this.#refusal;
-  }
-
   get isDiskFull(): boolean {
-    return this.#refusal?.code === 'DLE_DISK_FULL';
+    return this.refusal?.code === 'DLE_DISK_FULL';
   }
 
   /** Whether the full disk has refused the last entries that would have freed space. */
@@ -64,17 +60,17 @@ export class LogSpace<P extends Proposal> {
     // reservation does not show that the disk has space again.
     const error = this.#tryReserve(Math.max(bytes, this.#refusedBytes));
     if (error === undefined) {
-      if (this.#refusal !== undefined) logger.info({}, 'the log accepts entries again');
-      this.#refusal = undefined;
+      if (this.refusal !== undefined) logger.info({}, 'the log accepts entries again');
+      this.refusal = undefined;
       this.#refusedBytes = 0;
       this.#isExhausted = false;
       return undefined;
     }
-    if (this.#refusal === undefined) {
+    if (this.refusal === undefined) {
       logger.error({ code: error.code }, `the log accepts no entries: ${error.message}`);
       this.#overdueAt = clock.now() + this.#timeoutMs;
     }
-    this.#refusal = error;
+    this.refusal = error;
     this.#refusedBytes ||= bytes;
     // Tries again with only these entries. They may be smaller, or may be allowed to use the
     // reserve.
@@ -132,7 +128,7 @@ export class LogSpace<P extends Proposal> {
    * space while no entries arrive.
    */
   retry(): void {
-    if (this.#refusal === undefined) return;
+    if (this.refusal === undefined) return;
     const now = this.#components.clock.now();
     if (now < this.#nextRetry) return;
     this.#nextRetry = now + RETRY_MS;
@@ -142,9 +138,9 @@ export class LogSpace<P extends Proposal> {
   /** Returns the error if the log has refused entries for `timeoutMs`, once per such period. */
   overdue(): DleError | undefined {
     const now = this.#components.clock.now();
-    if (this.#refusal === undefined || now < this.#overdueAt) return undefined;
+    if (this.refusal === undefined || now < this.#overdueAt) return undefined;
     this.#overdueAt = now + this.#timeoutMs;
-    return this.#refusal;
+    return this.refusal;
   }
 
   #tryReserve(

@@ -32,11 +32,15 @@ import { SnapshotTransfers } from './snapshot-transfers.js';
 import { SpareFollowers } from './spare-followers.js';
 import { type Settle, settled } from './waiting-calls.js';
 
+const NO_PROPOSALS: readonly never[] = [];
+
 /**
  * The driver: runs a core with its ports. It handles one event at a time, synchronously and with
  * all of its effects.
  */
 export class RaftNode<P extends Proposal> {
+  /** The state of the core, for operators. */
+  readonly core: Omit<RaftCore, 'step'>;
   readonly #components: RaftNodeComponents<P>;
   readonly #config: RaftConfig;
   readonly #core: RaftCore;
@@ -97,7 +101,7 @@ export class RaftNode<P extends Proposal> {
     this.#config = config;
     const { clock, random, log, transport, stateMachine, snapshots } = components;
     const core = new RaftCore({ random }, config, recovered, clock.now());
-    this.#core = core;
+    this.core = this.#core = core;
     if (snapshots !== undefined) {
       this.#purger = new LogPurger(core, stateMachine, config.logRetentionBytes);
       this.#snapshots = new SnapshotTransfers({ ...components, snapshots, core }, (peer, index) =>
@@ -111,14 +115,14 @@ export class RaftNode<P extends Proposal> {
       core,
       clock,
       {
-        execute: (effect) => this.#execute(effect),
-        stepped: (event) => this.#stepped(event),
-        failed: (error) => this.#fail(error),
+        execute: this.#execute.bind(this),
+        stepped: this.#stepped.bind(this),
+        failed: this.#fail.bind(this),
       },
       components.busyTime,
     );
     this.#calls = new PendingCalls(config);
-    const isCurrent = (message: AppendRequest): boolean => this.#isCurrent(message);
+    const isCurrent = this.#isCurrent.bind(this);
     const appends = new AppendSender(components, isCurrent);
     this.#readWatchdog = new ReadWatchdog(core, appends, config.diskTimeoutMs);
     const sender = {
@@ -162,18 +166,10 @@ export class RaftNode<P extends Proposal> {
       { transport, applier: this.#applier },
       config.maxInflightBytes,
     );
-    log.listen(
-      (ticket) => this.#onFlushed(ticket),
-      (error) => this.#fail(error),
-    );
+    log.listen(this.#onFlushed.bind(this), this.#fail.bind(this));
     this.#applier.applyUpTo(recovered.commit);
     // The only voter of a cluster becomes leader at once.
     this.#runner.step({ type: 'tick', now: this.#now() });
-  }
-
-  /** The state of the core, for operators. */
-  get core(): Omit<RaftCore, 'step'> {
-    return this.#core;
   }
 
   /** Whether this node leads. A node that has stopped or failed does not. */
@@ -448,7 +444,10 @@ export class RaftNode<P extends Proposal> {
     }
     this.#calls.change.stepped(this.#core);
     this.#fullLog.onStep();
-    const purgeable = this.#purger?.due(this.#space);
+    // The log grows only by flushes, and ticks notice the other reasons soon enough.
+    const mayBeDue =
+      event.type === 'flushed' || event.type === 'tick' || this.#space.refusal !== undefined;
+    const purgeable = mayBeDue ? this.#purger?.due(this.#space) : undefined;
     if (purgeable !== undefined) {
       this.#runner.step({ type: 'purge', now: this.#now(), index: purgeable });
     }
@@ -472,7 +471,7 @@ export class RaftNode<P extends Proposal> {
       case 'appendNoop':
       case 'appendConfiguration':
       case 'appendReceived':
-        this.#writer.write(effect, []);
+        this.#writer.write(effect, NO_PROPOSALS);
         break;
       case 'appendProposed':
         this.#writer.write(

@@ -25,17 +25,9 @@ export class CallsByIndex {
   /** The position of the first waiting batch, and how many of its calls are answered. */
   #head = 0;
   #answered = 0;
-  #size = 0;
-  #bytes = 0;
-
-  get size(): number {
-    return this.#size;
-  }
-
+  size = 0;
   /** The size of all batches that still have waiting calls. */
-  get bytes(): number {
-    return this.#bytes;
-  }
+  bytes = 0;
 
   /**
    * Adds calls that wait for `index`. If an earlier call waits for a higher index, these calls wait
@@ -69,7 +61,7 @@ export class CallsByIndex {
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       const index = next.index + (next.offsets?.[this.#answered] ?? 0);
       if (index > applied) return;
-      this.#size--;
+      this.size--;
       next.settles[this.#answered++]!(undefined, index);
     }
   }
@@ -78,7 +70,7 @@ export class CallsByIndex {
   expire(before: number, error: () => DleError): void {
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       if (next.since >= before) return;
-      this.#size--;
+      this.size--;
       next.settles[this.#answered++]!(error(), 0);
     }
   }
@@ -93,14 +85,14 @@ export class CallsByIndex {
       let kept = settles.length;
       while (kept > answered && batch.index + (offsets?.[kept - 1] ?? 0) > index) kept--;
       failed.push(settles.slice(kept));
-      this.#size -= settles.length - kept;
+      this.size -= settles.length - kept;
       if (kept > answered) {
         const rest = { settles: settles.slice(0, kept), offsets: offsets?.slice(0, kept) };
         this.#batches[at] = { ...batch, ...rest };
         break;
       }
       this.#batches.pop();
-      this.#bytes -= batch.bytes;
+      this.bytes -= batch.bytes;
       if (at === this.#head) this.#answered = 0;
     }
     for (const settle of failed.reverse().flat()) settle(error, 0);
@@ -111,15 +103,15 @@ export class CallsByIndex {
   }
 
   #lastIndex(): number {
-    const last = this.#size === 0 ? undefined : this.#batches.at(-1);
+    const last = this.size === 0 ? undefined : this.#batches.at(-1);
     return last === undefined ? 0 : last.index + (last.offsets?.at(-1) ?? 0);
   }
 
   #add(batch: CallBatch): void {
     if (batch.settles.length === 0) return;
     this.#batches.push(batch);
-    this.#size += batch.settles.length;
-    this.#bytes += batch.bytes;
+    this.size += batch.settles.length;
+    this.bytes += batch.bytes;
   }
 
   /** Returns the batch of the next call to answer. */
@@ -127,7 +119,7 @@ export class CallsByIndex {
     const batch = this.#batches[this.#head];
     if (batch === undefined || this.#answered < batch.settles.length) return batch;
     this.#answered = 0;
-    this.#bytes -= batch.bytes;
+    this.bytes -= batch.bytes;
     this.#head++;
     // Under constant load the list never becomes empty, so answered batches are removed here.
     if (this.#head * 2 > this.#batches.length) {

@@ -156,7 +156,8 @@ export class RaftLog implements LogPort<LogProposal> {
 
   appendProposed(proposals: readonly LogProposal[], firstIndex: number, term: number): number {
     if (proposals[0] instanceof GroupProposal) return this.#appendGroup(proposals[0], term);
-    const bytes = proposals.reduce((sum, proposal) => sum + proposal.bytes, 0);
+    let bytes = 0;
+    for (const proposal of proposals) bytes += proposal.bytes;
     const builder = new EntryBatchBuilder(firstIndex, term, takeLarge(bytes) ?? bytes);
     for (const proposal of proposals) {
       proposal.write(builder);

@@ -100,7 +100,7 @@ export class KeyApplier {
   readonly #native: NativeIndex | undefined;
   /** Offsets of the records for which the addon has added or removed a key. */
   readonly #counted = new Uint32Array(4_096);
-  #appliedIndex = 0;
+  appliedIndex = 0;
   /** The calls of `apply` that have not returned, because they run or have thrown. */
   #unfinished = 0;
   #end: AppliedEnd = { segment: 0, offset: 0, index: 0 };
@@ -113,10 +113,6 @@ export class KeyApplier {
     this.#live = live;
     this.#segments = segments;
     this.#native = native;
-  }
-
-  get appliedIndex(): number {
-    return this.#appliedIndex;
   }
 
   /**
@@ -153,10 +149,11 @@ export class KeyApplier {
 
   /** Applies all entries of the log up to `index`. */
   applyUpTo(entries: LogEntries, index: number, onFound?: OnFound, onCounted?: OnCounted): void {
-    if (index <= this.#appliedIndex) return;
+    if (index <= this.appliedIndex) return;
     // No batch may have entries on both sides of `loadedIndex`.
-    if (index > this.loadedIndex) this.applyUpTo(entries, this.loadedIndex);
-    entries.lend(this.#appliedIndex + 1, index, (batch, from, to) => {
+    if (index > this.loadedIndex && this.loadedIndex > this.appliedIndex)
+      this.applyUpTo(entries, this.loadedIndex);
+    entries.lend(this.appliedIndex + 1, index, (batch, from, to) => {
       this.apply(entries, batch.slice(from, to), onFound, onCounted);
     });
   }
@@ -193,7 +190,7 @@ export class KeyApplier {
       if (segment !== this.#end.segment && this.#end.segment !== 0) this.#finished.push(this.#end);
       this.#end = { segment, offset: to + shift, index: index - 1 };
     }
-    this.#appliedIndex = lastIndex;
+    this.appliedIndex = lastIndex;
     entries.appliedIndex = lastIndex;
     this.#unfinished--;
   }
@@ -248,7 +245,7 @@ export class KeyApplier {
 
   /** Call it when the keys of all entries up to `index` are in the index. */
   restored(index: number): void {
-    this.#appliedIndex = Math.max(this.#appliedIndex, index);
+    this.appliedIndex = Math.max(this.appliedIndex, index);
   }
 
   /**

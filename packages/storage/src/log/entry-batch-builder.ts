@@ -1,5 +1,5 @@
 import { crc32, DleError } from '@dle/common';
-import { assert, crc32Between, EMPTY_BYTES } from '@dle/common/internal';
+import { assert, crc32Between, EMPTY_BYTES, failedAssertion } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { allocate, copyRange } from '../shared/bytes.js';
 import { type EntryLimits, NODE_LIMITS } from '../shared/limits.js';
@@ -48,7 +48,8 @@ export class EntryBatchBuilder {
     limits: EntryLimits = NODE_LIMITS,
   ) {
     const buffer = typeof memory === 'number' ? allocate(memory) : memory;
-    assert(Number.isSafeInteger(firstIndex) && firstIndex >= 1, `not an index: ${firstIndex}`);
+    if (!(Number.isSafeInteger(firstIndex) && firstIndex >= 1))
+      throw failedAssertion(`not an index: ${firstIndex}`);
     this.#firstIndex = firstIndex;
     this.#term = term;
     this.#limits = limits;

@@ -1,5 +1,5 @@
 import { concatBytes, DleError } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import { nativeBinding } from '../native/native.js';
 import { copyOf } from '../shared/bytes.js';
 import { corrupt, type Origin } from '../shared/errors.js';
@@ -22,6 +22,7 @@ export interface OpaqueEntry {
 export class EntryBatch {
   readonly bytes: Uint8Array;
   readonly firstIndex: number;
+  readonly lastIndex: number;
   readonly count: number;
   /** Indexes of the entries with an opaque record, in order. */
   readonly opaqueIndexes: readonly number[];
@@ -46,13 +47,10 @@ export class EntryBatch {
     this.bytes = bytes;
     this.firstIndex = firstIndex;
     this.count = starts.length - 1;
+    this.lastIndex = firstIndex + this.count - 1;
     this.opaqueIndexes = opaqueIndexes;
     this.#starts = starts;
     this.#origin = origin;
-  }
-
-  get lastIndex(): number {
-    return this.firstIndex + this.count - 1;
   }
 
   /** Returns the term of the entry at `index`. `firstIndex <= index <= lastIndex`. */
@@ -73,7 +71,8 @@ export class EntryBatch {
    */
   offsetAt(index: number): number {
     const place = index - this.firstIndex;
-    assert(place >= 0 && place <= this.count, 'the entry is not in this batch');
+    if (!(place >= 0 && place <= this.count))
+      throw failedAssertion('the entry is not in this batch');
     return this.#starts[place]! - this.#starts[0]!;
   }
 
@@ -86,7 +85,7 @@ export class EntryBatch {
    * Returns the entries from `from` to `to`, both included. They share the memory of this batch.
    */
   slice(from: number, to: number): EntryBatch {
-    assert(from <= to, `an empty slice: ${from} to ${to}`);
+    if (!(from <= to)) throw failedAssertion(`an empty slice: ${from} to ${to}`);
     if (from === this.firstIndex && to === this.lastIndex) return this;
     const start = this.offsetAt(from);
     const bytes = this.bytes.subarray(start, this.offsetAt(to + 1));
@@ -115,7 +114,8 @@ export class EntryBatch {
     let next = first.firstIndex;
     const opaque: number[] = [];
     for (const batch of batches) {
-      assert(batch.firstIndex === next, `batch from ${batch.firstIndex}, not ${next}`);
+      if (batch.firstIndex !== next)
+        throw failedAssertion(`batch from ${batch.firstIndex}, not ${next}`);
       next = batch.lastIndex + 1;
       for (let place = 0; place < batch.count; place++) {
         starts.push(batch.#starts[place]! - batch.#starts[0]! + length);

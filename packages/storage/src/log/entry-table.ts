@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import type { DeadExtent } from './dead-extents.js';
 import type { EntryBatch } from './entry-batch.js';
 
@@ -19,17 +19,9 @@ export class EntryTable {
   #bytes = 0;
   /** Number of the first chunk in memory. Chunk n begins at the index n * CHUNK_ENTRIES. */
   #firstChunk = 0;
-  #firstIndex = 1;
-  #lastIndex = 0;
+  firstIndex = 1;
+  lastIndex = 0;
   #opaque: number[] = [];
-
-  get firstIndex(): number {
-    return this.#firstIndex;
-  }
-
-  get lastIndex(): number {
-    return this.#lastIndex;
-  }
 
   /** Indexes of the entries with an opaque record, in order. */
   get opaqueIndexes(): readonly number[] {
@@ -41,8 +33,8 @@ export class EntryTable {
    * on.
    */
   add(batch: EntryBatch, from: number, to: number, segment: number, offset: number): void {
-    assert(from === this.#lastIndex + 1, `entry ${from} after ${this.#lastIndex}`);
-    assert(segment <= 0xffff_ffff, `segment ${segment}`);
+    if (from !== this.lastIndex + 1) throw failedAssertion(`entry ${from} after ${this.lastIndex}`);
+    if (!(segment <= 0xffff_ffff)) throw failedAssertion(`segment ${segment}`);
     const begin = batch.offsetAt(from);
     let at = begin;
     for (let index = from; index <= to; index++) {
@@ -59,12 +51,12 @@ export class EntryTable {
     for (const index of batch.opaqueIndexes) {
       if (index >= from && index <= to) this.#opaque.push(index);
     }
-    this.#lastIndex = to;
+    this.lastIndex = to;
   }
 
   /** Adds the next entry. */
   push(segment: number, offset: number, bytes: number, term: number, isOpaque: boolean): void {
-    const index = ++this.#lastIndex;
+    const index = ++this.lastIndex;
     const chunk = this.#chunkFor(index, 0);
     const place = placeOf(index);
     chunk[place] = segment;
@@ -79,10 +71,10 @@ export class EntryTable {
    * Continues after the entry `index`, of which only the term is known. Requires an empty table.
    */
   resumeAfter(index: number, term: number): void {
-    assert(this.#firstIndex > this.#lastIndex, 'the entry table is not empty');
-    assert(index >= this.#lastIndex, `entry ${index} after ${this.#lastIndex}`);
-    this.#lastIndex = index;
-    this.#firstIndex = index + 1;
+    assert(this.firstIndex > this.lastIndex, 'the entry table is not empty');
+    if (!(index >= this.lastIndex)) throw failedAssertion(`entry ${index} after ${this.lastIndex}`);
+    this.lastIndex = index;
+    this.firstIndex = index + 1;
     this.#firstChunk = chunkOf(index + 1);
     this.#chunks.length = 0;
     this.#bytesBefore.length = 0;
@@ -92,20 +84,20 @@ export class EntryTable {
 
   /** Removes the entries from `index` on, because others replace them. */
   truncate(index: number): void {
-    assert(index >= this.#firstIndex && index <= this.#lastIndex, `truncated at ${index}`);
+    assert(index >= this.firstIndex && index <= this.lastIndex, `truncated at ${index}`);
     this.#terms.truncate(index);
     while (this.#opaque.length > 0 && this.#opaque.at(-1)! >= index) this.#opaque.pop();
     this.#bytes -= this.bytesFrom(index);
-    this.#lastIndex = index - 1;
-    this.#chunks.length = Math.max(0, chunkOf(this.#lastIndex) - this.#firstChunk + 1);
+    this.lastIndex = index - 1;
+    this.#chunks.length = Math.max(0, chunkOf(this.lastIndex) - this.#firstChunk + 1);
     this.#bytesBefore.length = this.#chunks.length;
   }
 
   /** Removes the entries below `index`. The term of the last of them stays known. */
   releaseBelow(index: number): void {
-    assert(index <= this.#lastIndex + 1, `released below ${index}`);
-    if (index <= this.#firstIndex) return;
-    this.#firstIndex = index;
+    assert(index <= this.lastIndex + 1, `released below ${index}`);
+    if (index <= this.firstIndex) return;
+    this.firstIndex = index;
     this.#terms.releaseBelow(index - 1);
     const keep = this.#opaque.findIndex((opaque) => opaque >= index);
     if (this.#opaque.length > 0) this.#opaque = keep < 0 ? [] : this.#opaque.slice(keep);
@@ -118,10 +110,8 @@ export class EntryTable {
 
   /** Returns 0 for index 0. Requires `firstIndex - 1 <= index`. */
   termAt(index: number): number {
-    assert(
-      index >= this.#firstIndex - 1 && index <= this.#lastIndex,
-      'the entry is not in the log',
-    );
+    if (!(index >= this.firstIndex - 1 && index <= this.lastIndex))
+      throw failedAssertion('the entry is not in the log');
     return this.#terms.termAt(index);
   }
 
@@ -139,18 +129,16 @@ export class EntryTable {
 
   /** Returns the total size of the entries from `index` on. */
   bytesFrom(index: number): number {
-    assert(
-      index >= this.#firstIndex && index <= this.#lastIndex + 1,
-      'the entry is not in the log',
-    );
-    if (index > this.#lastIndex) return 0;
+    if (!(index >= this.firstIndex && index <= this.lastIndex + 1))
+      throw failedAssertion('the entry is not in the log');
+    if (index > this.lastIndex) return 0;
     const number = chunkOf(index) - this.#firstChunk;
     const chunk = this.#chunks[number]!;
     const end = placeOf(index);
     // Most calls are about the last few entries, so it is shorter to add up from the end.
-    if (chunkOf(index) === chunkOf(this.#lastIndex) && placeOf(this.#lastIndex) < 2 * end) {
+    if (chunkOf(index) === chunkOf(this.lastIndex) && placeOf(this.lastIndex) < 2 * end) {
       let bytes = 0;
-      for (let place = placeOf(this.#lastIndex); place >= end; place -= FIELDS) {
+      for (let place = placeOf(this.lastIndex); place >= end; place -= FIELDS) {
         bytes += chunk[place + 2]!;
       }
       return bytes;
@@ -164,7 +152,7 @@ export class EntryTable {
   /** Returns the range of bytes in each segment that the entries from `index` on take. */
   extentsFrom(index: number): DeadExtent[] {
     const extents: { segment: number; from: number; to: number }[] = [];
-    for (let at = index; at <= this.#lastIndex; at++) {
+    for (let at = index; at <= this.lastIndex; at++) {
       const segment = this.segmentAt(at);
       const from = this.offsetAt(at);
       const to = from + this.bytesAt(at);
@@ -176,7 +164,8 @@ export class EntryTable {
   }
 
   #field(index: number, field: number): number {
-    assert(index >= this.#firstIndex && index <= this.#lastIndex, 'the entry is not in the log');
+    if (!(index >= this.firstIndex && index <= this.lastIndex))
+      throw failedAssertion('the entry is not in the log');
     return this.#chunks[chunkOf(index) - this.#firstChunk]![placeOf(index) + field]!;
   }
 

@@ -75,18 +75,22 @@ export class LogEntries {
   }
 
   termAt(index: number): number {
-    this.#checkRange(index, Math.max(index, this.firstIndex - 1), this.firstIndex - 1);
+    this.#checkRange(
+      index,
+      Math.max(index, this.#table.firstIndex - 1),
+      this.#table.firstIndex - 1,
+    );
     return this.#table.termAt(index);
   }
 
   bytesAt(index: number): number {
-    this.#checkRange(index, index, this.firstIndex);
+    this.#checkRange(index, index, this.#table.firstIndex);
     return this.#table.bytesAt(index);
   }
 
   /** Returns the total size of the entries from `index` on. */
   bytesFrom(index: number): number {
-    if (index !== this.lastIndex + 1) this.#checkRange(index, index, this.firstIndex);
+    if (index !== this.#table.lastIndex + 1) this.#checkRange(index, index, this.#table.firstIndex);
     return this.#table.bytesFrom(index);
   }
 
@@ -115,7 +119,7 @@ export class LogEntries {
 
   /** Returns for each segment the part that holds entries from `from` to `to`. */
   spansOf(from: number, to: number): Span[] {
-    this.#checkRange(from, to, this.firstIndex);
+    this.#checkRange(from, to, this.#table.firstIndex);
     const table = this.#table;
     const spans: Span[] = [];
     for (let index = from; index <= to; index++) {
@@ -184,7 +188,8 @@ export class LogEntries {
 
   /** Forgets the positions of the entries below `index`. */
   releaseBelow(index: number): void {
-    if (index > this.lastIndex + 1) this.#checkRange(index, index - 1, this.firstIndex);
+    if (index > this.#table.lastIndex + 1)
+      this.#checkRange(index, index - 1, this.#table.firstIndex);
     this.#table.releaseBelow(index);
     this.#cache.releaseBelow(index);
   }
@@ -210,7 +215,7 @@ export class LogEntries {
     to: number,
     visitor: (batch: EntryBatch, from: number, to: number) => void,
   ): void {
-    this.#checkRange(from, to, this.firstIndex);
+    this.#checkRange(from, to, this.#table.firstIndex);
     for (let index = from; index <= to;) {
       const batch = this.#cache.batchOf(index) ?? this.#reader.readSync(index, to);
       const last = Math.min(to, batch.lastIndex);
@@ -222,7 +227,7 @@ export class LogEntries {
   /** Reads one record of an entry, as `visit` reads all of them. */
   recordAt(place: RecordPlace): RecordView {
     const { index } = place;
-    this.#checkRange(index, index, this.firstIndex);
+    this.#checkRange(index, index, this.#table.firstIndex);
     const batch = this.#cache.batchOf(index);
     if (batch === undefined) return this.#reader.readRecord(place);
     keepLarge(batch.bytes);
@@ -232,7 +237,7 @@ export class LogEntries {
   }
 
   read(from: number, to: number): EntryBatch | Promise<EntryBatch> {
-    this.#checkRange(from, to, this.firstIndex);
+    this.#checkRange(from, to, this.#table.firstIndex);
     const cached = this.#cache.firstIndex;
     if (from >= cached) return this.#cache.read(from, to);
     if (to < cached) return this.#readFiles(from, to);
@@ -246,14 +251,14 @@ export class LogEntries {
       return await this.#reader.read(from, to);
     } catch (thrown) {
       // The entries may have been released during the read, and their files deleted.
-      if (from < this.firstIndex) this.#checkRange(from, to, this.firstIndex);
+      if (from < this.#table.firstIndex) this.#checkRange(from, to, this.#table.firstIndex);
       throw thrown;
     }
   }
 
   #checkRange(from: number, to: number, lowest: number): void {
-    if (from >= lowest && from <= to && to <= this.lastIndex) return;
-    const held = `${this.firstIndex} to ${this.lastIndex}`;
+    if (from >= lowest && from <= to && to <= this.#table.lastIndex) return;
+    const held = `${this.#table.firstIndex} to ${this.#table.lastIndex}`;
     throw new DleError(
       'DLE_INVALID_ARGUMENT',
       `cannot read entries ${from} to ${to}: the log holds ${held}`,

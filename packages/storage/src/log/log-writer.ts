@@ -84,15 +84,19 @@ export class LogWriter {
   readonly #source: WriterSource;
   readonly #turnEnd: TurnTask;
   readonly #waiters = new FlushWaiters();
-  #accepted: number;
-  #submitted: number;
+  accepted: number;
+  submitted: number;
   /** The end of the log after the frame `#submitted`, for the flush mark. */
   #submittedEnd: FlushedEnd | undefined;
-  #flushed: number;
+  flushed: number;
   /** A flush is requested up to this frame. */
   #wanted = 0;
-  #rounds = 0;
-  #rolledAt = 0;
+  /** Number of completed flushes. */
+  rounds = 0;
+  /**
+   * Sequence number of the first frame of the newest segment; 0 if none has begun since the start.
+   */
+  rolledAt = 0;
   /** Sequence number of the first frame of the newest segment; 0 if it is older than the process. */
   #beginsAt = 0;
   #checksum: number;
@@ -102,7 +106,7 @@ export class LogWriter {
   #unflushed: Segment[] = [];
   /** Full segments whose successor is not on the disk yet. */
   #sealing: FullSegment[] = [];
-  #lastSegment: number;
+  lastSegment: number;
   /** Open segment files. */
   readonly #open = new Set<Segment>();
   /**
@@ -113,7 +117,7 @@ export class LogWriter {
   #checkedAt = Number.NEGATIVE_INFINITY;
   #scheduled = false;
   #flushing = false;
-  #failure: DleError | undefined;
+  failure: DleError | undefined;
 
   constructor(
     components: { readonly vfs: Vfs; readonly clock: Clock },
@@ -125,37 +129,13 @@ export class LogWriter {
     this.#options = options;
     this.#source = source;
     this.#turnEnd = new TurnTask(components.clock, () => this.#endTurn());
-    this.#accepted = options.sequence;
-    this.#submitted = options.sequence;
-    this.#flushed = options.sequence;
+    this.accepted = options.sequence;
+    this.submitted = options.sequence;
+    this.flushed = options.sequence;
     this.#checksum = options.checksum;
-    this.#lastSegment = options.lastSegment;
+    this.lastSegment = options.lastSegment;
     this.space = new SegmentSpace(components.vfs, options);
     this.marks = new MarkKeeper(components, options, (thrown) => this.fail(thrown));
-  }
-
-  get accepted(): number {
-    return this.#accepted;
-  }
-
-  get submitted(): number {
-    return this.#submitted;
-  }
-
-  get flushed(): number {
-    return this.#flushed;
-  }
-
-  /** Number of completed flushes. */
-  get rounds(): number {
-    return this.#rounds;
-  }
-
-  /**
-   * Sequence number of the first frame of the newest segment; 0 if none has begun since the start.
-   */
-  get rolledAt(): number {
-    return this.#rolledAt;
   }
 
   /**
@@ -163,20 +143,12 @@ export class LogWriter {
    * flushed frame. `lastSequence` is 0 for a segment without a flushed frame.
    */
   get unsealed(): SealedSegment[] {
-    const newest = { id: this.#lastSegment, lastSequence: Infinity, beginsAt: this.#beginsAt };
-    const segments = this.#lastSegment === 0 ? [] : [...this.#sealing, newest];
+    const newest = { id: this.lastSegment, lastSequence: Infinity, beginsAt: this.#beginsAt };
+    const segments = this.lastSegment === 0 ? [] : [...this.#sealing, newest];
     return segments.map(({ id, lastSequence, beginsAt }) => ({
       id,
-      lastSequence: beginsAt <= this.#flushed ? Math.min(lastSequence, this.#flushed) : 0,
+      lastSequence: beginsAt <= this.flushed ? Math.min(lastSequence, this.flushed) : 0,
     }));
-  }
-
-  get lastSegment(): number {
-    return this.#lastSegment;
-  }
-
-  get failure(): DleError | undefined {
-    return this.#failure;
   }
 
   /** Continues in the last segment of the recovered log. */
@@ -209,14 +181,14 @@ export class LogWriter {
       this.#pendingBytes += placement.bytes;
     }
     if (!content.sharesFrame) this.space.closeFrame();
-    if (content.durable) this.#wanted = this.#accepted;
+    if (content.durable) this.#wanted = this.accepted;
     this.schedule();
     return placements;
   }
 
   /** Writes all pending frames at the end of this event-loop turn. */
   schedule(): void {
-    if (this.#scheduled || this.#failure !== undefined) return;
+    if (this.#scheduled || this.failure !== undefined) return;
     this.#scheduled = true;
     // During a flush, the writes of several turns are collected. The end of the flush writes them.
     if (!this.#flushing) this.#turnEnd.schedule();
@@ -224,8 +196,8 @@ export class LogWriter {
 
   /** Requests a flush and resolves when the accepted frame `sequence` is on the disk. */
   whenFlushed(sequence: number): Promise<void> {
-    if (sequence <= this.#flushed) return Promise.resolve();
-    if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    if (sequence <= this.flushed) return Promise.resolve();
+    if (this.failure !== undefined) return Promise.reject(this.failure);
     this.wantFlushed(sequence);
     return this.#waiters.wait(sequence);
   }
@@ -233,17 +205,17 @@ export class LogWriter {
   /** Requests a flush of the accepted frame `sequence`. */
   wantFlushed(sequence: number): void {
     this.#wanted = Math.max(this.#wanted, sequence);
-    if (this.#wanted > this.#flushed) this.schedule();
+    if (this.#wanted > this.flushed) this.schedule();
   }
 
   /** Flushes the flush mark itself. If that fails, all writing stops. */
   async syncFlushMark(): Promise<void> {
-    if (this.#failure === undefined) await this.marks.sync();
+    if (this.failure === undefined) await this.marks.sync();
   }
 
   /** As `Log.checkFlushMark`. */
   async checkFlushMark(): Promise<void> {
-    if (this.#failure === undefined) await this.marks.check();
+    if (this.failure === undefined) await this.marks.check();
   }
 
   /** Closes all files. The caller has awaited the last flush, or it has failed. */
@@ -261,19 +233,19 @@ export class LogWriter {
   #openSegment(segment: Segment, isClearing: boolean): void {
     this.marks.noteChange();
     // The full segment must be flushed before any frame of the new one counts as flushed.
-    this.#wanted = this.#accepted;
-    if (this.#lastSegment > 0) {
+    this.#wanted = this.accepted;
+    if (this.lastSegment > 0) {
       this.#sealing.push({
-        id: this.#lastSegment,
+        id: this.lastSegment,
         beginsAt: this.#beginsAt,
-        lastSequence: this.#accepted,
+        lastSequence: this.accepted,
       });
     }
-    this.#lastSegment = segment.id;
-    this.#rolledAt = ++this.#accepted;
-    this.#beginsAt = this.#rolledAt;
+    this.lastSegment = segment.id;
+    this.rolledAt = ++this.accepted;
+    this.#beginsAt = this.rolledAt;
     this.#pending.push({
-      sequence: this.#accepted,
+      sequence: this.accepted,
       segment,
       opensSegment: true,
       isClearing,
@@ -289,7 +261,7 @@ export class LogWriter {
 
   #openFrame(placement: Placement, content: Content): void {
     this.#pending.push({
-      sequence: ++this.#accepted,
+      sequence: ++this.accepted,
       segment: placement.segment,
       opensSegment: false,
       isClearing: false,
@@ -306,10 +278,10 @@ export class LogWriter {
   #endTurn(): void {
     this.#source.gather();
     this.#scheduled = false;
-    const flushes = this.#wanted > this.#flushed;
+    const flushes = this.#wanted > this.flushed;
     if (!flushes && quickNow(this.#clock) - this.#checkedAt > CHECK_MS) this.#checkInPlace();
     this.#write();
-    if (!flushes || this.#failure !== undefined) return;
+    if (!flushes || this.failure !== undefined) return;
     void this.#flush();
     // Checked after the flush has begun, so that the check does not delay the write.
     this.#checkInPlace();
@@ -320,7 +292,7 @@ export class LogWriter {
    * file would succeed without an error.
    */
   #checkInPlace(): void {
-    if (this.#failure !== undefined) return;
+    if (this.failure !== undefined) return;
     this.#checkedAt = quickNow(this.#clock);
     try {
       for (const segment of this.#open) {
@@ -336,7 +308,7 @@ export class LogWriter {
 
   /** Writes all pending frames, with one write for each segment. */
   #write(): void {
-    if (this.#pending.length === 0 || this.#failure !== undefined) return;
+    if (this.#pending.length === 0 || this.failure !== undefined) return;
     const frames = this.#pending;
     this.#pending = [];
     this.#pendingBytes = 0;
@@ -350,14 +322,14 @@ export class LogWriter {
       return;
     }
     const { sequence, segment } = frames.at(-1)!;
-    this.#submitted = sequence;
+    this.submitted = sequence;
     this.#submittedEnd = {
       lastSequence: sequence,
       lastChecksum: this.#checksum,
       lastSegment: segment.id,
       lastIndex: this.#source.lastIndex(),
     };
-    this.onSubmitted.notify(this.#submitted);
+    this.onSubmitted.notify(this.submitted);
   }
 
   /**
@@ -397,7 +369,7 @@ export class LogWriter {
       offset: frame.offset,
       length: frame.length,
       sequence: frame.sequence,
-      flushed: this.#flushed,
+      flushed: this.flushed,
       commit: frame.commit,
       replacesFrom: frame.replacesFrom,
       previousChecksum: this.#checksum,
@@ -409,7 +381,7 @@ export class LogWriter {
   /** Flushes full segments first, then the active one, then the names of new files. */
   async #flush(): Promise<void> {
     this.#flushing = true;
-    const sequence = this.#submitted;
+    const sequence = this.submitted;
     const end = this.#submittedEnd;
     const segments = this.#unflushed;
     const newNames = this.#newNames;
@@ -434,11 +406,11 @@ export class LogWriter {
     }
     this.#flushing = false;
     this.flushMs = quickNow(this.#clock) - startedAt;
-    if (this.#failure !== undefined) return;
-    this.#rounds++;
-    this.#flushed = sequence;
+    if (this.failure !== undefined) return;
+    this.rounds++;
+    this.flushed = sequence;
     if (this.#scheduled) this.#turnEnd.schedule();
-    else if (this.#wanted > this.#flushed) this.schedule();
+    else if (this.#wanted > this.flushed) this.schedule();
     this.onFlushed.notify(sequence);
     this.#waiters.flushed(sequence);
     this.#reportSealed();
@@ -449,7 +421,7 @@ export class LogWriter {
    * Reports the segments that are flushed to their end and whose successor has begun on the disk.
    */
   #reportSealed(): void {
-    while (this.#sealing.length > 0 && this.#sealing[0]!.lastSequence < this.#flushed) {
+    while (this.#sealing.length > 0 && this.#sealing[0]!.lastSequence < this.flushed) {
       this.onSealed.notify(this.#sealing.shift()!);
     }
   }
@@ -462,28 +434,28 @@ export class LogWriter {
 
   /** Moves the end of a read-only log to a frame that another process has written. */
   follow(segment: number, sequence: number): void {
-    this.#lastSegment = segment;
-    this.#accepted = sequence;
-    this.#submitted = sequence;
-    this.#flushed = sequence;
+    this.lastSegment = segment;
+    this.accepted = sequence;
+    this.submitted = sequence;
+    this.flushed = sequence;
   }
 
   /** Makes all writes fail with `reason`, as for a read-only log. */
   refuse(reason: DleError): void {
-    this.#failure = reason;
+    this.failure = reason;
   }
 
   /** Stops all writing, because after the error `thrown` the content of the disk is unknown. */
   fail(thrown: unknown): void {
-    if (this.#failure !== undefined) return;
+    if (this.failure !== undefined) return;
     const why = Error.isError(thrown) ? thrown.message : String(thrown);
-    this.#failure = new DleError(
+    this.failure = new DleError(
       'DLE_STORAGE_POISONED',
       `the store accepts no more writes, because a write or fsync has failed and the content of the disk is unknown: ${why}`,
       { cause: thrown, effect: 'unknown' },
     );
-    this.onFailed.notify(this.#failure);
-    this.#waiters.fail(this.#failure);
+    this.onFailed.notify(this.failure);
+    this.#waiters.fail(this.failure);
   }
 }
 

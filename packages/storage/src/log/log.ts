@@ -1,5 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { assert, failedAssertion } from '@dle/common/internal';
 import { closeAll } from '../shared/close-all.js';
 import { DEFAULT_IDLE_FLUSH_MS, DEFAULT_SEGMENT_BYTES } from '../shared/limits.js';
 import type { VfsLock } from '../vfs/vfs.js';
@@ -276,15 +276,12 @@ export class Log {
     const { entries } = this;
     const first = batch.firstIndex;
     const truncates = first <= entries.lastIndex;
-    assert(!truncates || options.replaces === true, `entry ${first} after ${entries.lastIndex}`);
-    assert(
-      first > entries.commit && first <= entries.lastIndex + 1,
-      `cannot write entry ${first}: the log ends at ${entries.lastIndex}`,
-    );
-    assert(
-      batch.termAt(first) >= entries.termAt(first - 1),
-      `the term decreases at entry ${first}`,
-    );
+    if (!(!truncates || options.replaces === true))
+      throw failedAssertion(`entry ${first} after ${entries.lastIndex}`);
+    if (!(first > entries.commit && first <= entries.lastIndex + 1))
+      throw failedAssertion(`cannot write entry ${first}: the log ends at ${entries.lastIndex}`);
+    if (!(batch.termAt(first) >= entries.termAt(first - 1)))
+      throw failedAssertion(`the term decreases at entry ${first}`);
     const placements = this.#writer.accept({
       pieces: { count: batch.count, bytesOf: (piece) => batch.bytesAt(first + piece) },
       bytesOf: (from, to) => batch.slice(first + from, first + to - 1).bytes,
@@ -331,10 +328,8 @@ export class Log {
 
   /** Raises the commit index. The next frame header stores it. */
   setCommit(index: number): void {
-    assert(
-      index <= this.lastIndex,
-      `cannot commit entry ${index}: the log ends at ${this.lastIndex}`,
-    );
+    if (!(index <= this.lastIndex))
+      throw failedAssertion(`cannot commit entry ${index}: the log ends at ${this.lastIndex}`);
     if (index <= this.entries.commit) return;
     this.entries.setCommit(index);
     this.#idle.touch();

@@ -77,7 +77,7 @@ export class SegmentSpace implements SegmentAccounts {
   readonly #vfs: Vfs;
   readonly #options: SegmentSpaceOptions;
   /** The active segment. Undefined after a torn write until the first write. */
-  #segment: Segment | undefined;
+  segment: Segment | undefined;
   /** Offset after the last placed byte. */
   #tail = 0;
   /** Size of the records in the open frame; infinite if no frame is open. */
@@ -85,7 +85,7 @@ export class SegmentSpace implements SegmentAccounts {
   #nextSegment: number;
   /** Empty segments that were created for placements that failed. */
   #spares: Segment[] = [];
-  #segments: number;
+  segments: number;
   /** Whether the next data begins a new segment in any case. */
   #endsHere = false;
   /** Total size of all segments except for the active one. */
@@ -95,12 +95,8 @@ export class SegmentSpace implements SegmentAccounts {
     this.#vfs = vfs;
     this.#options = options;
     this.#nextSegment = options.nextSegment;
-    this.#segments = options.segments;
+    this.segments = options.segments;
     this.#fullBytes = options.segmentBytes;
-  }
-
-  get segments(): number {
-    return this.#segments;
   }
 
   /** Total size of all segments with their allocated space. */
@@ -109,11 +105,7 @@ export class SegmentSpace implements SegmentAccounts {
   }
 
   get activeBytes(): number {
-    return this.#segment?.reserved ?? 0;
-  }
-
-  get segment(): Segment | undefined {
-    return this.#segment;
+    return this.segment?.reserved ?? 0;
   }
 
   /**
@@ -121,12 +113,12 @@ export class SegmentSpace implements SegmentAccounts {
    */
   hasTaken(bytes: number): boolean {
     const end = this.#tail + framedBytes(bytes);
-    return this.#segment !== undefined && end <= this.#segment.reserved;
+    return this.segment !== undefined && end <= this.segment.reserved;
   }
 
   /** Continues in the last segment of the recovered log. */
   resume(segment: Segment, tail: number): void {
-    this.#segment = segment;
+    this.segment = segment;
     this.#tail = tail;
     this.#fullBytes -= segment.reserved;
   }
@@ -143,31 +135,31 @@ export class SegmentSpace implements SegmentAccounts {
 
   /** Returns a new id for a segment outside the log. Throws `DLE_TOO_MANY_SEGMENTS`. */
   takeId(): number {
-    if (this.#segments >= MAX_SEGMENTS) throw tooManySegments(this.#options.directory);
+    if (this.segments >= MAX_SEGMENTS) throw tooManySegments(this.#options.directory);
     return this.#nextSegment++;
   }
 
   /** Counts the segment `id`, which another process has begun. */
   noteSegment(id: number): void {
-    this.#segments++;
+    this.segments++;
     this.#nextSegment = Math.max(this.#nextSegment, id + 1);
   }
 
   /** Updates the totals when compaction adds or removes segments. */
   adjust(segments: number, bytes: number): void {
-    this.#segments += segments;
+    this.segments += segments;
     this.#fullBytes += bytes;
   }
 
   /** Makes the next data begin a new segment. */
   endSegment(): void {
-    this.#endsHere = this.#segment !== undefined;
+    this.#endsHere = this.segment !== undefined;
   }
 
   /** Whether an idle frame and the frame of a clean close fit into the active segment. */
   hasSpaceForIdleFrame(): boolean {
     const end = this.#tail + FRAME_HEADER_BYTES + SpaceBehind.idle;
-    return this.#segment !== undefined && end <= this.#segment.capacity;
+    return this.segment !== undefined && end <= this.segment.capacity;
   }
 
   /**
@@ -177,7 +169,7 @@ export class SegmentSpace implements SegmentAccounts {
    */
   place(pieces: Pieces, headBytes: number, behind: SpaceBehind): Placement[] {
     const placements: Placement[] = [];
-    let segment = this.#segment;
+    let segment = this.segment;
     let offset = this.#tail;
     let openBytes = this.#openBytes;
     let taken = 0;
@@ -216,8 +208,8 @@ export class SegmentSpace implements SegmentAccounts {
     segment?.reserve(Math.min(offset + behind, segment.capacity));
     for (const begun of this.#spares.splice(0, taken)) {
       this.#fullBytes = this.bytes;
-      this.#segments++;
-      this.#segment = begun;
+      this.segments++;
+      this.segment = begun;
     }
     this.#tail = offset;
     this.#openBytes = openBytes;
@@ -231,7 +223,7 @@ export class SegmentSpace implements SegmentAccounts {
    */
   reserve(bytes: number, headBytes: number): void {
     const needed = framedBytes(bytes);
-    const segment = this.#segment;
+    const segment = this.segment;
     const end = this.#tail + needed;
     segment?.reserve(Math.min(end, segment.capacity));
     if (segment !== undefined && end <= segment.capacity) return;
@@ -271,7 +263,7 @@ export class SegmentSpace implements SegmentAccounts {
       spare.capacity = Math.max(spare.reserved, capacity);
       return spare;
     }
-    if (this.#segments + ahead >= MAX_SEGMENTS) throw tooManySegments(this.#options.directory);
+    if (this.segments + ahead >= MAX_SEGMENTS) throw tooManySegments(this.#options.directory);
     const made = Segment.create(this.#vfs, this.#options.directory, this.#nextSegment, capacity);
     this.#nextSegment++;
     this.#spares.push(made);

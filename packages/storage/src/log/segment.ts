@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { isDleError } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 import { isMissing } from '../vfs/system-error.js';
 import { BLOCK_BYTES, type Vfs, type VfsFile, writeZeros, ZEROS } from '../vfs/vfs.js';
 import { segmentName } from './segment-header.js';
@@ -106,7 +106,8 @@ export class Segment {
    * change.
    */
   reserve(end: number): void {
-    assert(end <= this.capacity, `segment ${this.id} ends at ${this.capacity}, before ${end}`);
+    if (!(end <= this.capacity))
+      throw failedAssertion(`segment ${this.id} ends at ${this.capacity}, before ${end}`);
     if (this.#reserved < end) this.#allocate(end - this.#reserved);
     if (this.#filled < end) this.#fill(end);
   }
@@ -152,8 +153,10 @@ export class Segment {
     position: number,
     freeSpace: () => boolean = () => false,
   ): void {
-    const end = parts.reduce((sum, part) => sum + part.length, position);
-    assert(end <= this.#filled, `segment ${this.id} was not reserved up to ${end}`);
+    let end = position;
+    for (const part of parts) end += part.length;
+    if (!(end <= this.#filled))
+      throw failedAssertion(`segment ${this.id} was not reserved up to ${end}`);
     this.#lastWriteBytes = end - position;
     const padding = this.#paddingOf(position, end);
     const padded = padding === 0 ? parts : [...parts, ZEROS.subarray(0, padding)];

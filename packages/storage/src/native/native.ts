@@ -98,6 +98,7 @@ function reasonOf(thrown: unknown, path: string): string {
 }
 
 let loading: NativeLoading | undefined;
+let binding: NativeBinding | undefined;
 
 function load(): NativeLoading {
   loading ??= NativeLoading.of(process.env.DLE_NATIVE, nativePath());
@@ -115,5 +116,6 @@ export function nativeStatus(): NativeStatus {
  * `DLE_NATIVE`.
  */
 export function nativeBinding(): NativeBinding | undefined {
-  return load().binding;
+  binding ??= load().binding;
+  return binding;
 }

@@ -90,8 +90,9 @@ export class EntryDraft {
   #next: Write[] | undefined;
   #earliest: Partial<Record<ClockName, Deadline>> | undefined;
   #clientKeys = 0;
-  #bytes = 0;
-  #givesBack = true;
+  bytes = 0;
+  /** Whether the entry frees disk space: it only deletes, or frees more than it adds (`weigh`). */
+  givesBack = true;
 
   /** `isBounded`: the limits for the changes of one call apply. */
   constructor(isBounded: boolean = true) {
@@ -115,17 +116,8 @@ export class EntryDraft {
     return this.#records === 0;
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get records(): number {
     return this.#records;
-  }
-
-  /** Whether the entry frees disk space: it only deletes, or frees more than it adds (`weigh`). */
-  get givesBack(): boolean {
-    return this.#givesBack;
   }
 
   /** Calls `callback` when the entry is in the log. */
@@ -151,7 +143,7 @@ export class EntryDraft {
 
   /** Adds a put. Each key may be added only once. @throws DleError `DLE_LIMIT` */
   put(key: Uint8Array, value: Uint8Array, checksum?: number): void {
-    this.#givesBack = false;
+    this.givesBack = false;
     this.#add({ key, value, checksum });
   }
 
@@ -177,14 +169,14 @@ export class EntryDraft {
    */
   weigh(state: LatestState, freed: number): void {
     // A large step whose first pieces are already encoded cannot be weighed.
-    if (this.#givesBack || this.open.length < this.#records) return;
+    if (this.givesBack || this.open.length < this.#records) return;
     let gain = freed;
     for (const { key, value } of this.open) {
       const old = state.locate(key)?.value;
       if (old !== undefined) gain += recordBytes(key.length, old.length);
       if (value !== undefined) gain -= recordBytes(key.length, value.length);
     }
-    this.#givesBack = gain > 0;
+    this.givesBack = gain > 0;
   }
 
   /**
@@ -227,7 +219,7 @@ export class EntryDraft {
   protected admit({ key }: DraftRecord, _bytes: number): void {
     if (!this.#isBounded || !this.isCounting) return;
     if (!isSystemKey(key)) this.#clientKeys++;
-    if (this.#bytes > MAX_CALL_BYTES || this.#clientKeys > this.maxKeys) {
+    if (this.bytes > MAX_CALL_BYTES || this.#clientKeys > this.maxKeys) {
       throw tooManyChanges(this.maxKeys);
     }
     if (this.#records < MAX_CALL_RECORDS) return;
@@ -241,7 +233,7 @@ export class EntryDraft {
       throw new DleError('DLE_LIMIT', message);
     }
     const bytes = recordBytes(record.key.length, valueBytes);
-    this.#bytes += bytes;
+    this.bytes += bytes;
     this.admit(record, bytes);
     this.#records++;
     this.open.push(record);
@@ -273,14 +265,14 @@ export class Batch implements LogProposal {
   /** Called for each added single entry, as soon as later writes can see it. */
   onAdded: ((draft: EntryDraft) => void) | undefined;
   readonly #parts: (EntryDraft | PutEntries)[] = [];
-  readonly #sizes: number[] = [];
+  readonly sizes: number[] = [];
   /** For each of `writes`, whether it has added entries. */
   readonly #changing: boolean[] = [];
   readonly #accepted: (() => void)[] = [];
   readonly #next: Write[] = [];
-  #bytes = 0;
+  bytes = 0;
   #replyBytes = 0;
-  #givesBack = true;
+  givesBack = true;
   #isSettled = false;
 
   constructor(state: LatestState, firstIndex: number, term: number, isDiskFull: boolean) {
@@ -290,30 +282,18 @@ export class Batch implements LogProposal {
     this.firstIndex = firstIndex;
   }
 
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   /** The size of the entries and of the replies of `writes`. */
   get heldBytes(): number {
-    return this.#bytes + this.#replyBytes;
-  }
-
-  get sizes(): readonly number[] {
-    return this.#sizes;
-  }
-
-  get givesBack(): boolean {
-    return this.#givesBack;
+    return this.bytes + this.#replyBytes;
   }
 
   get isEmpty(): boolean {
-    return this.#sizes.length === 0;
+    return this.sizes.length === 0;
   }
 
   /** Index of the next entry. */
   get index(): number {
-    return this.firstIndex + this.#sizes.length;
+    return this.firstIndex + this.sizes.length;
   }
 
   /** Adds an entry and returns its index. */
@@ -327,9 +307,9 @@ export class Batch implements LogProposal {
     }
     draft.addTo(this.state, index);
     this.#parts.push(draft);
-    this.#sizes.push(draft.bytes);
-    this.#bytes += draft.bytes;
-    this.#givesBack &&= draft.givesBack;
+    this.sizes.push(draft.bytes);
+    this.bytes += draft.bytes;
+    this.givesBack &&= draft.givesBack;
     for (const callback of draft.accepted) this.#accepted.push(callback);
     for (const write of draft.next) this.#next.push(write);
     this.onAdded?.(draft);
@@ -338,25 +318,25 @@ export class Batch implements LogProposal {
 
   /** Adds an entry for each put. None of the keys may have a lifetime. */
   addPuts(puts: Puts, slot?: PutsSlot): void {
-    const first = this.#sizes.length;
+    const first = this.sizes.length;
     this.state.addPuts(puts, this.index);
     this.#parts.push({ puts, slot });
     for (let place = 0; place < puts.count; place++) {
       const size = recordBytes(puts.keyLengthAt(place), puts.valueLengthAt(place));
-      this.#sizes.push(size);
-      this.#bytes += size;
+      this.sizes.push(size);
+      this.bytes += size;
     }
-    this.#givesBack = false;
+    this.givesBack = false;
     if (slot === undefined) return;
     const { key, begun, done } = slot;
     if (begun !== undefined) this.#grow(first, recordBytes(key.length, begun.length));
-    this.#grow(this.#sizes.length - 1, recordBytes(key.length, done.length));
+    this.#grow(this.sizes.length - 1, recordBytes(key.length, done.length));
     this.state.addPending(key, done, this.index - 1);
   }
 
   #grow(entry: number, bytes: number): void {
-    this.#sizes[entry]! += bytes;
-    this.#bytes += bytes;
+    this.sizes[entry]! += bytes;
+    this.bytes += bytes;
   }
 
   /** Evaluates `write` next, before all writes in the queue. */
