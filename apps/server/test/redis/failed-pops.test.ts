@@ -5,7 +5,7 @@ import { DleError } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CallRouter } from '../../src/ports/redis-calls/call-router.js';
+import { MemberRequests } from '../../src/ports/redis-calls/member-requests.js';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, startRedisCluster } from './redis-cluster.js';
 
@@ -84,7 +84,7 @@ describe.each(SETTINGS)(
       const worker = connect(2);
       await send(worker, FILL.s);
       await failPop(cluster, worker, 'SPOP s 2');
-      const answer = vi.spyOn(CallRouter.prototype, 'answer').mockImplementationOnce(() => {
+      const answer = vi.spyOn(MemberRequests.prototype, 'answer').mockImplementationOnce(() => {
         throw new DleError('DLE_MEMBER_REMOVED', 'node 1 has been removed', { retryable: true });
       });
       onTestFinished(() => answer.mockRestore());

@@ -26,6 +26,17 @@ export interface Busy {
   endScript(): boolean;
 }
 
+/** Runs `work`, which is known to be long, in a busy section. */
+export function whileBusy<T>(busy: Busy, work: () => T): T {
+  busy.begin();
+  busy.renew();
+  try {
+    return work();
+  } finally {
+    busy.end();
+  }
+}
+
 const [NO_SCRIPT, RUNNING, KILLED] = [0, 1, 2];
 
 /**

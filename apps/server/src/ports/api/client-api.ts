@@ -111,11 +111,15 @@ export interface MemberCommands {
   answerMember(request: QuestionRequest): Answer | Promise<Answer>;
 }
 
+interface RedisCommands {
+  readonly members: MemberCommands;
+}
+
 /**
  * Answers the requests of clients. A client can send any request to any node. A follower forwards
  * requests for the leader, unless another node has already forwarded them.
  */
-export class ClientApi<Commands extends MemberCommands = MemberCommands> {
+export class ClientApi<Commands extends RedisCommands = RedisCommands> {
   /** The commands of Redis clients. */
   readonly commands: Commands;
   readonly #components: ClientApiComponents;
@@ -202,7 +206,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
 
   /** Does the same as `handle` for a request that another member has forwarded. */
   handleForwarded(control: Control, raw: Uint8Array, rpc: Rpc): Answer | DeferredAnswer {
-    const heard = this.commands.hear(control, raw, rpc);
+    const heard = this.commands.members.hear(control, raw, rpc);
     if (heard !== undefined) return heard;
     const request = parseRequest(control, raw);
     const hash = 'caller' in request ? request.caller : undefined;
@@ -222,7 +226,7 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
   /** Handles a message of another member that is not for Raft. */
   handleMessage(control: Control, rpc: Rpc): void {
     if (control.op === LEASE) this.#leases.hear(control, rpc);
-    else this.commands.hearMessage(control);
+    else this.commands.members.hearMessage(control);
   }
 
   #toClientError(thrown: unknown): DleError {
@@ -286,10 +290,10 @@ export class ClientApi<Commands extends MemberCommands = MemberCommands> {
           return this.#responder.defer((settle) => coordinator.wait(call, settle));
         });
       case 'commands':
-        return this.commands.answer(request, caller, rpc);
+        return this.commands.members.answer(request, caller, rpc);
       case 'question':
         this.#components.consensus()?.transport.requireNewest(rpc);
-        return this.commands.answerMember(request);
+        return this.commands.members.answerMember(request);
       case 'lock':
         return this.#atLeader(request, caller, ({ coordinator }) => {
           const call = readLock(request.raw);

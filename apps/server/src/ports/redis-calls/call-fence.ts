@@ -122,7 +122,7 @@ export class CallFence {
     if (newTerm === term) return;
     const lostTerm = this.#suspects.termOf(steps) ?? term;
     this.#suspects.add(steps.slice(ran), lostTerm);
-    if (ran === 0 && commands.running.wasLostIn(slot!, lostTerm, newTerm)) {
+    if (ran === 0 && commands.leader.running.wasLostIn(slot!, lostTerm, newTerm)) {
       this.#suspects.add(steps.slice(0, 1), FATAL);
     }
   }

@@ -5,8 +5,9 @@ import { hasBlocked, isDropped } from '@dle/redis/internal';
 import { thresholds } from '../../base/shared/thresholds.js';
 import type { Caller } from '../../state/access/access.js';
 import type { StepsCall, StepsResult } from '../redis-steps/steps-write.js';
-import { onlyReads, type ReadRound } from './call-router.js';
+import { onlyReads } from './call-router.js';
 import type { RedisWrite } from './group-commit.js';
+import type { ReadRound } from './local-reads.js';
 
 /**
  * The states of a call.

@@ -154,7 +154,7 @@ export class CommandRunner {
       if (consensus === undefined) return;
       // A read with only reads in front of it stays at this node, and asks for its read index now.
       if (call.isRead && !followsWrite(call)) {
-        call.round ??= this.#components.commands.beginRound(consensus);
+        call.round ??= this.#components.commands.reads.beginRound(consensus);
       } else if (!this.#sendAhead(call, consensus)) return;
     }
   }
@@ -199,7 +199,7 @@ export class CommandRunner {
       isGone: () => calls.some(isWriteOfGoneClient),
       // Blocked clients that were woken together keep their order.
       isGroup: calls.length > 1 && !isWoken(write),
-      countSubscribers: commands.countSubscribers,
+      countSubscribers: commands.members.countSubscribers,
       calls,
       write,
       term: consensus()?.raft.core.term ?? 0,

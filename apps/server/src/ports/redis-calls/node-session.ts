@@ -12,7 +12,7 @@ const USED_MS = 60_000;
 export interface NodeSessionComponents {
   readonly clock: Clock;
   readonly random: Random;
-  readonly commands: Pick<CallRouter, 'openSession'>;
+  readonly commands: Pick<CallRouter, 'leader'>;
 }
 
 /** Called with a call in a free slot, or with the reason why no session could be opened. */
@@ -91,7 +91,7 @@ export class NodeSession {
     const askedAt = clock.now();
     this.#isOpening = true;
     try {
-      this.#id = await commands.openSession(SESSION_TTL_MS, random.nextUint32(), caller);
+      this.#id = await commands.leader.openSession(SESSION_TTL_MS, random.nextUint32(), caller);
       [this.#usedUntil, this.#free, this.#unused] = [askedAt + USED_MS, [], 0];
     } catch (thrown) {
       const error = DleError.from(thrown);

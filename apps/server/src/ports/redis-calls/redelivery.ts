@@ -5,7 +5,8 @@ import { failureOf, isError, splitArray } from '@dle/redis/internal';
 import { askMember } from '../../cluster/leader/operator-choice.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
 import { readReceipt } from '../redis-steps/receipts.js';
-import { type CallRouter, HELD, type Known } from './call-router.js';
+import type { CallRouter } from './call-router.js';
+import { HELD, type Known } from './member-requests.js';
 import { partsOfId } from './witnesses.js';
 
 /**
@@ -22,7 +23,7 @@ export interface RedeliveryComponents {
   readonly clock: Clock;
   readonly turns: TimeBudget;
   readonly logger: Logger;
-  readonly commands: Pick<CallRouter, 'settleReceipts' | 'knownOf'>;
+  readonly commands: Pick<CallRouter, 'settleReceipts' | 'members'>;
   readonly consensus: () => Consensus | undefined;
 }
 
@@ -115,7 +116,7 @@ export class Redelivery {
 
   /** The answer is empty if the node gives none. */
   async #ask(consensus: Consensus, node: number, ids: readonly string[]): Promise<Partial<Known>> {
-    if (node === consensus.raft.core.id) return this.#components.commands.knownOf(ids);
+    if (node === consensus.raft.core.id) return this.#components.commands.members.knownOf(ids);
     return askMember(consensus, consensus.transport.peer(node), { op: HELD, ids }).catch(
       () => ({}),
     );

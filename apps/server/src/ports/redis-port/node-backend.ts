@@ -168,7 +168,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
 
   watch(keys: readonly Uint8Array[], caller: object, database: number = 0): Promise<Watch> {
     return this.#withLeader(() =>
-      this.#components.commands.watch(keys, caller as Caller, database),
+      this.#components.commands.reads.watch(keys, caller as Caller, database),
     );
   }
 
@@ -244,14 +244,14 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
   }
 
   countSubscriber(kind: TopicKind, name: string, by: number): void {
-    const { subscribers } = this.#components.commands;
+    const { subscribers } = this.#components.commands.members;
     subscribers.change(kind, name, by);
     if (subscribers.hasOwnEvents) this.#options.events.start();
     else this.#options.events.stop();
   }
 
   whenCounted(): Promise<void> | undefined {
-    return this.#components.commands.subscribers.whenShared();
+    return this.#components.commands.members.subscribers.whenShared();
   }
 
   close(): void {
@@ -264,7 +264,7 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
   }
 
   publish(request: Command, channel: Uint8Array, isSharded: boolean): Promise<readonly Command[]> {
-    const { subscribers } = this.#components.commands;
+    const { subscribers } = this.#components.commands.members;
     return this.#questions.askSome(request, (peers) =>
       subscribers.receiversAmong(peers, channel, isSharded),
     );
@@ -371,7 +371,9 @@ export class NodeBackend implements Omit<Backend, 'provides'> {
   }
 
   setEventFlags(flags: string, caller: object): Promise<void> {
-    return this.#withLeader(() => this.#components.commands.setEventFlags(flags, caller as Caller));
+    return this.#withLeader(() =>
+      this.#components.commands.leader.setEventFlags(flags, caller as Caller),
+    );
   }
 
   endpoints(): ReturnType<Backend['endpoints']> {

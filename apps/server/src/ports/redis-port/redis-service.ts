@@ -67,7 +67,7 @@ export class RedisService implements Sentinel {
     const events = keySpaceEvents({ ...components, port: () => this.#port });
     const receipts = new OwnReceipts(components, options);
     this.#receipts = receipts;
-    commands.receipts = receipts;
+    commands.members.receipts = receipts;
     components.metrics.coveredPops = receipts.covered;
     const backend = new NodeBackend({ ...components, receipts }, { ...options, own, events });
     const port = new RedisPort(backend, {
@@ -78,7 +78,7 @@ export class RedisService implements Sentinel {
     });
     this.#backend = backend;
     this.#port = port;
-    commands.port = {
+    commands.members.port = {
       answerInTurns: (request) => (components.knowsAccess() ? port.answerInTurns(request) : []),
     };
     this.address = own;

@@ -1,6 +1,7 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
 import { assert } from '@dle/common/internal';
 import type { KeyBounds, Puts } from '@dle/protocol';
+import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogStore, StoredValue } from '@dle/storage';
 import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
@@ -317,6 +318,14 @@ export class LatestState {
 
   #pendingFor(key: Uint8Array): PendingWrites {
     return isSlotKey(key) ? this.#pendingSlots : this.#pending;
+  }
+}
+
+/** Reads the keys of ranges in slices. Listing them again in one step is then fast. */
+export async function prefetchKeys(store: LogStore, ranges: readonly KeyBounds[]): Promise<void> {
+  for (const { gte, lt } of ranges) {
+    const bounds = { ...(lt === undefined ? { gte } : { gte, lt }), limit: MAX_CALL_KEYS + 1 };
+    for await (const _ of store.keys(bounds));
   }
 }
 

@@ -1,5 +1,4 @@
 import { type Clock, DleError, type Logger, type Random } from '@dle/common';
-import { latin1 } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type {
   DelRequest,
@@ -11,13 +10,11 @@ import type {
   PutRequest,
   Transaction,
 } from '@dle/protocol';
-import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogProposal, RaftNode, Role } from '@dle/raft';
 import type { SlowLog } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
 import { backlogOf } from '@dle/storage/internal';
 import type { HeardReading } from '../../base/shared/clock-reading.js';
-import { isServed } from '../../base/shared/cluster-version.js';
 import { type DiskRead, DiskWaits } from '../../base/shared/disk-waits.js';
 import { unavailable } from '../../base/shared/errors.js';
 import type { LongPolls } from '../../base/shared/long-polls.js';
@@ -34,9 +31,9 @@ import { type RehearseOnKeys, rehearse } from '../keyspace/rehearsal.js';
 import { RequestKeys, type RequestKeysOf } from '../keyspace/request-keys.js';
 import type { StoredKeysComponents } from '../keyspace/stored-keys.js';
 import { AppliedState } from '../records/applied-state.js';
-import { type Batch, EntryDraft, type Settle, type Write } from '../records/batch.js';
+import type { EntryDraft, Settle, Write } from '../records/batch.js';
 import type { KeyCounts } from '../records/key-counts.js';
-import { LatestState } from '../records/latest-state.js';
+import { LatestState, prefetchKeys } from '../records/latest-state.js';
 import { systemKeyAmong } from '../records/put-entries.js';
 import {
   clientKeysIn,
@@ -48,9 +45,9 @@ import {
 } from '../records/system-keys.js';
 import { PageSweeper } from '../redis-values/page-sweeper.js';
 import { Locks } from '../sessions/locks.js';
-import { endSession, expectSessionEnd } from '../sessions/session-end.js';
 import { Sessions } from '../sessions/sessions.js';
 import { sessionEnded } from '../sessions/slots.js';
+import { ClockFollower } from '../time/clock-follower.js';
 import { ClusterClock } from '../time/cluster-clock.js';
 import type { DayClock } from '../time/day-clock.js';
 import { Expiry, type SettledTime } from '../time/expiry.js';
@@ -59,12 +56,10 @@ import { Lifetimes } from '../time/lifetimes.js';
 import type { LeaderMoment } from '../time/read-index-time.js';
 import { EncodedTransactions, settingWrite, TransactionsRequest } from './client-writes.js';
 import { Evaluator } from './evaluator.js';
+import { Leadership } from './leadership.js';
 import { DeleteWrite, PutsWrite } from './plain-writes.js';
 import { type WaitingCall, WaitingTransactions } from './waiting-transactions.js';
 import { WriteQueue } from './write-queue.js';
-
-/** Interval at which the leader looks for expired keys and sessions, in milliseconds. */
-const REVIEW_MS = 500;
 
 export interface CoordinatorComponents extends WorkComponents {
   readonly random: Random;
@@ -121,8 +116,8 @@ export interface WriteParts {
 }
 
 /**
- * Executes conditional writes, sessions, locks and times to live. The leader evaluates each request
- * once and writes the result into the log as plain records. Followers only update their clock.
+ * The entry points of requests into the state of the cluster. The leader evaluates each write once
+ * and writes the result into the log as plain records. `Leadership` has what it does by itself.
  */
 export class Coordinator {
   readonly clock: ClusterClock;
@@ -137,19 +132,10 @@ export class Coordinator {
   readonly #requestKeysParts: StoredKeysComponents;
   readonly #locks: Locks;
   readonly #expiry: Expiry;
-  readonly #sweeper: PageSweeper;
-  readonly #scheduler: JobScheduler;
   readonly #evaluator: Evaluator;
   readonly #waiting: WaitingTransactions;
-  /**
-   * Aborts the work of the leader when this node stops leading. Undefined on followers, and until
-   * `VersionRaise` is done.
-   */
-  #leadership: AbortController | undefined;
-  #cancelReview: () => void = () => {};
-  #isEndingSessions = false;
-  /** The last term in which `#shareClock` has run. */
-  #sharedTerm = 0;
+  readonly #leadership: Leadership;
+  readonly #clockFollower: ClockFollower;
 
   /** `maxDriftPercent`: how much the clocks of members may differ in speed. */
   constructor(components: CoordinatorComponents, maxDriftPercent: number) {
@@ -157,7 +143,7 @@ export class Coordinator {
     this.#components = components;
     this.#state = new LatestState(store, counts);
     this.#applied = new AppliedState(store, counts);
-    const isReady = (): boolean => this.#isReady();
+    const isReady = (): boolean => this.#leadership.isReady();
     const disk = new DiskWaits(components, store.cold);
     this.disk = disk;
     const added = (draft: EntryDraft): void => this.#waiting.wakeFor(draft);
@@ -199,18 +185,35 @@ export class Coordinator {
       metrics: components.metrics,
       observed: components.observed,
     };
-    this.#sweeper = new PageSweeper({ clock, raft: components.raft, store, disk, counts, push });
+    const sweeper = new PageSweeper({ clock, raft: components.raft, store, disk, counts, push });
     this.#locks = new Locks({ ...parts, polls });
     const appliedKeys = (): RequestKeys => this.appliedKeys(this.#timeNow(true));
-    this.#scheduler = new JobScheduler({ ...parts, store, counts, appliedKeys });
+    const scheduler = new JobScheduler({ ...parts, store, counts, appliedKeys });
     const jobs = new Jobs({ clock, counts, appliedKeys });
     const locks = this.#locks;
     this.#evaluator = new Evaluator({ ...parts, locks, jobs, slowLog });
     const { observed } = components;
     const evaluator = this.#evaluator;
     this.#waiting = new WaitingTransactions({ clock, random, polls, push, observed, evaluator });
-    this.#reviewLater();
-    this.#readStamp();
+    const state = this.#state;
+    this.#leadership = new Leadership({
+      ...components,
+      clusterClock: this.clock,
+      state,
+      writes: this.#writes,
+      sessions,
+      locks,
+      expiry: this.#expiry,
+      rehearse,
+      reviewers: [this.#expiry, sweeper, scheduler],
+    });
+    const leadership = this.#leadership;
+    this.#clockFollower = new ClockFollower({
+      ...components,
+      clusterClock: this.clock,
+      leadership,
+    });
+    this.#clockFollower.applied();
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` if a key belongs to the cluster itself */
@@ -242,8 +245,9 @@ export class Coordinator {
     };
     if (!mustPrefetch) push();
     else {
-      this.#prefetch(transactions.flatMap(rangesOf)).then(push, (thrown: unknown) =>
-        settle(DleError.from(thrown), undefined),
+      prefetchKeys(this.#components.store, transactions.flatMap(rangesOf)).then(
+        push,
+        (thrown: unknown) => settle(DleError.from(thrown), undefined),
       );
     }
   }
@@ -276,12 +280,12 @@ export class Coordinator {
 
   /** Whether this node leads, and has taken over the sessions and deadlines. */
   get isLeading(): boolean {
-    return this.#isReady() && this.#leadership !== undefined;
+    return this.#leadership.isReady() && this.#leadership.signal !== undefined;
   }
 
   /** The time for a read at the leader, which has waited for a read index. */
   leaderTime(): KnownTime {
-    this.#isReady();
+    this.#leadership.isReady();
     return this.#timeNow(false);
   }
 
@@ -289,18 +293,15 @@ export class Coordinator {
    * Returns the leader's time for a read index. Undefined until it has taken over the deadlines.
    */
   leaderMoment(): LeaderMoment | undefined {
-    if (this.#leadership === undefined) return undefined;
+    if (this.#leadership.signal === undefined) return undefined;
     const now = this.clock.now();
     const cleanAt = this.#expiry.isIdle(now) ? this.#components.store.appliedIndex : undefined;
     return { ...now, cleanAt };
   }
 
-  /** Compares the clock with that of `member`, unless this node already sets deadlines by it. */
+  /** See `ClockFollower.hear`. */
   hearClock(member: number, heard: HeardReading): void {
-    if (this.#leadership !== undefined) return;
-    const { leader, term } = this.#components.raft.core;
-    if (member === leader) this.clock.hear(heard, term);
-    else if (leader === 0 || this.clock.reading === undefined) this.clock.hear(heard);
+    this.#clockFollower.hear(member, heard);
   }
 
   /** The time for a read that does not ask the leader. */
@@ -316,7 +317,7 @@ export class Coordinator {
   /** See `Expiry.settle`. Rejects with `DLE_UNAVAILABLE` if this node does not lead. */
   async settleTime(): Promise<SettledTime> {
     if (!this.isLeading) throw unavailable('the leader has changed; try again');
-    return this.#expiry.settle(this.#leadership!.signal);
+    return this.#expiry.settle(this.#leadership.signal!);
   }
 
   lock(call: LockCall, caller: Caller, settle: Settle): void {
@@ -356,22 +357,14 @@ export class Coordinator {
     throw unavailable('the session is about to end; try again');
   }
 
-  /**
-   * Begins to end the sessions of a client that is gone, which has opened them with the number
-   * `mark`. Returns whether this node leads, and knows that none is left.
-   */
+  /** See `Leadership.endSessionsOf`. */
   endSessionsOf(mark: number): boolean {
-    const signal = this.#leadership?.signal;
-    if (signal === undefined) return false;
-    const ids = this.#sessions.abandon(mark);
-    if (ids.length === 0) return true;
-    this.#endSessions(ids, signal).catch((thrown: unknown) => this.#failed(thrown, signal));
-    return false;
+    return this.#leadership.endSessionsOf(mark);
   }
 
   /** To be called when more entries have been applied. */
   applied(): void {
-    this.#readStamp();
+    this.#clockFollower.applied();
     this.#writes.applied();
     this.#writes.schedule();
   }
@@ -379,119 +372,14 @@ export class Coordinator {
   /** To be called when the role of this node changes. */
   roleChanged(role: Role): void {
     if (role === 'leader') return;
-    this.#stopLeading(unavailable('the leader has changed; try again'));
+    this.#leadership.end(unavailable('the leader has changed; try again'));
   }
 
   /** Fails all waiting calls and all later writes. Idempotent. */
   close(): void {
     const error = unavailable('this node has left the cluster or is restarting; try again');
-    this.#cancelReview();
     this.#writes.close(error);
-    this.#stopLeading(error);
-  }
-
-  /**
-   * Whether this node leads and has applied an entry of its own term. Its state then contains all
-   * entries that earlier leaders have committed.
-   *
-   * @throws DleError `DLE_CORRUPT` if the time of the cluster cannot be read
-   */
-  #isReady(): boolean {
-    if (this.#leadership !== undefined) return true;
-    const { raft, store } = this.#components;
-    if (raft.stopped !== undefined || !raft.isLeader) return false;
-    const { appliedIndex, log } = store;
-    if (appliedIndex === 0 || log.termAt(appliedIndex) !== raft.core.term) return false;
-    // Only `VersionRaise` writes then.
-    if (!this.#isServed()) return true;
-    this.clock.startLeading(raft.core.term);
-    this.#expiry.startLeading();
-    this.#leadership = new AbortController();
-    // The first range scan sorts the keys of the active segment. That would delay the clients
-    // that are reconnecting now, so the tasks of a leader begin after a whole interval.
-    this.#loadSessions(this.#leadership.signal, REVIEW_MS);
-    this.#reviewLater();
-    return true;
-  }
-
-  #loadSessions(signal: AbortSignal, delayMs?: number): void {
-    this.#sessions.load(signal, delayMs).then(
-      () => this.#locks.grantStalled(),
-      (thrown: unknown) => this.#failed(thrown, signal),
-    );
-  }
-
-  /** Stops the work of a leader and fails all waiting calls with `error`. */
-  #stopLeading(error: DleError): void {
-    this.#leadership?.abort();
-    this.#leadership = undefined;
-    this.#writes.fail(error);
-    this.#components.polls.stopLeading(error);
-    this.#sessions.clear();
-  }
-
-  #reviewLater(): void {
-    this.#cancelReview();
-    this.#cancelReview = this.#components.clock.setTimer(() => this.#review(), REVIEW_MS);
-  }
-
-  #review(): void {
-    const { patientClock } = this.#components;
-    this.#reviewLater();
-    try {
-      this.#writes.expire(patientClock.now() - this.#components.waits.commitMs);
-      if (!this.#isServed()) return;
-      if (this.clock.mayHaveNewStamp()) this.clock.update();
-      if (this.#isReady()) this.#runLeaderTasks(this.#leadership!.signal);
-    } catch (thrown) {
-      this.#components.failed(DleError.from(thrown));
-    }
-  }
-
-  #runLeaderTasks(signal: AbortSignal): void {
-    this.#locks.grantStalled();
-    if (this.#sessions.hasLoadFailed) this.#loadSessions(signal);
-    const overdue = this.#sessions.advance();
-    const failed = (thrown: unknown): void => this.#failed(thrown, signal);
-    if (!this.#isEndingSessions) this.#endSessions(overdue, signal).catch(failed);
-    this.#state.review();
-    this.#expiry.review(signal).catch(failed);
-    this.#sweeper.review(signal).catch(failed);
-    this.#scheduler.review(signal).catch(failed);
-    for (const task of this.#components.leaderTasks) task().catch(failed);
-  }
-
-  /** Ends sessions whose time to live is over. */
-  async #endSessions(overdue: readonly Uint8Array[], signal: AbortSignal): Promise<void> {
-    this.#isEndingSessions = true;
-    try {
-      for (const id of overdue) {
-        await this.#prefetch([ownedBy(id), slotsOf(id)]);
-        if (signal.aborted) return;
-        this.#writes.push({
-          evaluate: (batch) => this.#endSession(batch, id),
-          rehearse: (round) =>
-            this.#rehearse(this.#state, round, (keys) => expectSessionEnd(keys, id)),
-          lane: `session ${latin1(id)}`,
-          // If this fails, the session is still overdue in the next review.
-          settle: () => {},
-        });
-      }
-    } finally {
-      this.#isEndingSessions = false;
-    }
-  }
-
-  #endSession(batch: Batch, id: Uint8Array): void {
-    if (!this.#sessions.isOverdue(id)) return;
-    if (batch.state.read(sessionKey(id)) === undefined) {
-      this.#sessions.ended(id);
-      return;
-    }
-    const draft = new EntryDraft(false);
-    endSession({ sessions: this.#sessions, locks: this.#locks }, batch, draft, id);
-    draft.requireOldRecords(batch.state);
-    batch.add(draft);
+    this.#leadership.close(error);
   }
 
   #timeNow(isSettled: boolean): KnownTime {
@@ -499,55 +387,9 @@ export class Coordinator {
     return { now, latest: now, isSettled };
   }
 
-  /** Until then, the keys of the cluster's own records may hold values of clients. */
-  #isServed(): boolean {
-    return isServed(this.#components.raft.core.configuration?.configuration);
-  }
-
   #rehearse(state: KeyState, round: number, request: (keys: RequestKeys) => void): void {
     const components = { ...this.#requestKeysParts, cold: this.disk.cold };
     rehearse(components, { state, time: this.ownTime() }, round, request);
-  }
-
-  /**
-   * Reads a new time stamp of the leader at once, so that this follower's cluster clock does not
-   * lag.
-   */
-  #readStamp(): void {
-    const { counts } = this.#components;
-    if (this.#leadership !== undefined || !counts.mayHaveDeadlines || !this.#isServed()) return;
-    try {
-      this.clock.update();
-      this.#shareClock();
-    } catch {
-      // The error is ignored here. The next review reports it.
-    }
-  }
-
-  /**
-   * Once the first entry of a term is applied, its leader takes over the clock, and the followers
-   * ask for it. The leader may be gone before the next regular probe.
-   */
-  #shareClock(): void {
-    const { raft, store, probe } = this.#components;
-    const { term, leader } = raft.core;
-    if (term === this.#sharedTerm || leader === 0) return;
-    if (store.log.termAt(store.appliedIndex) !== term) return;
-    this.#sharedTerm = term;
-    if (!this.#isReady()) probe?.(leader);
-  }
-
-  /** Reads the keys of ranges in slices. Listing them again in one step is then fast. */
-  async #prefetch(ranges: readonly KeyBounds[]): Promise<void> {
-    for (const { gte, lt } of ranges) {
-      const bounds = { ...(lt === undefined ? { gte } : { gte, lt }), limit: MAX_CALL_KEYS + 1 };
-      for await (const _ of this.#components.store.keys(bounds));
-    }
-  }
-
-  /** Reports a failed review. The next review tries again. */
-  #failed(thrown: unknown, signal: AbortSignal): void {
-    if (!signal.aborted) this.#components.failed(DleError.from(thrown));
   }
 }
 
