@@ -74,17 +74,15 @@ export function putBytes({ key, value }: Put): number {
 export class Puts implements Iterable<Put> {
   /** All puts, one after the other. */
   readonly bytes: Uint8Array;
+  readonly count: number;
   /** Offset of each put in `bytes`. */
   readonly #starts: readonly number[];
 
   /** `starts`: the offsets that `parsePuts` has validated. */
   constructor(bytes: Uint8Array, starts: readonly number[]) {
     this.bytes = bytes;
+    this.count = starts.length;
     this.#starts = starts;
-  }
-
-  get count(): number {
-    return this.#starts.length;
   }
 
   checksumAt(place: number): number {

@@ -294,9 +294,10 @@ export class ClusterMember {
 
   /** Called after entries have been applied. */
   applied(index: number): void {
-    this.#components.metrics.applied(index, this.consensus?.raft.isLeader === true);
+    const { consensus } = this.raftRunner;
+    this.#components.metrics.applied(index, consensus?.raft.isLeader === true);
     this.#checkRemoval();
-    this.consensus?.coordinator.applied();
+    consensus?.coordinator.applied();
     if (this.#isConfigurationPending) this.#updateConfiguration();
     this.repairs.checkProgress();
   }

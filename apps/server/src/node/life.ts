@@ -107,7 +107,8 @@ export class Life {
   readonly onLeading: Listeners<void> = new Listeners();
   readonly #logger: Logger;
   #state: LifeState = { name: 'opening' };
-  #parts: Parts = {};
+  /** What exists in the present state. A removed or stopping node keeps what it had before. */
+  parts: Parts = {};
 
   constructor(components: { readonly logger: Logger }) {
     this.#logger = components.logger;
@@ -122,11 +123,6 @@ export class Life {
     return this.#state.name === 'stopping' ? this.#state.last : this.#state;
   }
 
-  /** What exists in the present state. A removed or stopping node keeps what it had before. */
-  get parts(): Parts {
-    return this.#parts;
-  }
-
   /** Enters a state. A removed or stopping node ignores all states but the next closing step. */
   enter(next: LifeState): void {
     const { name } = this.#state;
@@ -137,7 +133,7 @@ export class Life {
     if (why !== undefined)
       this.#logger.debug({ from: name, to: next.name }, `${next.name}: ${why}`);
     const isEnd = isStep || next.name === 'removed';
-    this.#parts = isEnd ? { ...this.#parts, ...next } : next;
+    this.parts = isEnd ? { ...this.parts, ...next } : next;
     this.#state = next;
     if (next.name === 'leading' && name !== 'leading') this.onLeading.notify();
   }

@@ -92,7 +92,7 @@ export class NodeState {
   }
 
   get consensus(): Consensus | undefined {
-    return this.parts.consensus;
+    return this.life.parts.consensus;
   }
 
   /** Raft, if this node takes part in its cluster. */
@@ -133,7 +133,7 @@ export class NodeState {
    * @throws DleError `DLE_MEMBER_REMOVED`, `DLE_UNAVAILABLE`
    */
   get serving(): Consensus | undefined {
-    const { refusal, consensus } = this.parts;
+    const { refusal, consensus } = this.life.parts;
     if (refusal !== undefined) throw refusal;
     const problem = consensus?.versionRaise.problem;
     if (problem !== undefined) throw unavailable(`this node serves no client yet: ${problem}`);

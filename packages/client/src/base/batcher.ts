@@ -14,29 +14,25 @@ export interface Batch {
  */
 export class Batcher {
   readonly #turnEnd: TurnTask;
-  #open: Batch | undefined;
+  open: Batch | undefined;
 
   constructor(clock: Clock) {
     this.#turnEnd = new TurnTask(clock, () => this.flush());
   }
 
-  get open(): Batch | undefined {
-    return this.#open;
-  }
-
   /** Sends the open batch, and opens `batch`. */
   begin<Next extends Batch>(batch: Next): Next {
     // Sending a batch can begin another one, such as the opening of a session.
-    while (this.#open !== undefined) this.flush();
-    this.#open = batch;
+    while (this.open !== undefined) this.flush();
+    this.open = batch;
     this.#turnEnd.schedule();
     return batch;
   }
 
   /** Sends the open batch at once. */
   flush(): void {
-    const batch = this.#open;
-    this.#open = undefined;
+    const batch = this.open;
+    this.open = undefined;
     batch?.send(!this.#turnEnd.isScheduled);
   }
 }

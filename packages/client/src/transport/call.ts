@@ -1,6 +1,7 @@
 import { type Clock, DleError, type Random } from '@dle/common';
 import type { KeepAlive } from '@dle/common/internal';
 import type { Reply, Waiter } from '@dle/net';
+import { rawLength } from '@dle/net/internal';
 import type { Envelope } from '@dle/protocol';
 import { LEADER_HINT, orderStateIn, withOrder } from '@dle/protocol/internal';
 import type { Warn } from '../base/logging.js';
@@ -156,6 +157,7 @@ export function begin<Result>(
  * each call would double the cost of a put in the client.
  */
 class CallAttempts<Result> implements Waiter, QueuedCall {
+  readonly operations: number;
   readonly bytes: number;
   queuedAt = 0;
   readonly #components: CallComponents;
@@ -164,6 +166,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   readonly #reject: (error: DleError) => void;
   /** Number of watches that had begun before this call. */
   readonly #watches: number;
+  readonly #waits: boolean;
+  readonly #isQueued: boolean;
   #deadline = 0;
   /** Until this time, the node may delay its answer to the current attempt, as in a long poll. */
   #waitsUntil = 0;
@@ -187,11 +191,10 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#reject = reject;
     this.#mayHaveEffect = call.isRetry === true;
     this.#watches = components.watchStarts.begun;
-    this.bytes = bytesOf(call.envelope);
-  }
-
-  get operations(): number {
-    return this.#call.operations ?? 1;
+    this.#waits = call.waitMs !== undefined;
+    this.#isQueued = call.anyNode !== true && call.isRest !== true && !this.#waits;
+    this.operations = call.operations ?? 1;
+    this.bytes = rawLength(call.envelope.raw);
   }
 
   get timeoutMs(): number {
@@ -207,14 +210,6 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     const { keepAlive, queue } = this.#components;
     keepAlive.begin();
     if (!this.#isQueued || queue.tryStart(this)) this.run();
-  }
-
-  get #isQueued(): boolean {
-    return this.#call.anyNode !== true && this.#call.isRest !== true && !this.#waits;
-  }
-
-  get #waits(): boolean {
-    return this.#call.waitMs !== undefined;
   }
 
   run(): void {
@@ -425,12 +420,6 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     keepAlive.end();
     if (this.#isQueued) queue.finish(this, isAnswered);
   }
-}
-
-function bytesOf({ raw }: Envelope): number {
-  let bytes = 0;
-  for (const part of raw) bytes += part.length;
-  return bytes;
 }
 
 /** Returns an error if the client is closed or the call was aborted. */

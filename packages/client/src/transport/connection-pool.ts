@@ -445,7 +445,7 @@ export class ConnectionPool {
   }
 
   #pickLeader(now: number): NodeConnection | undefined {
-    if (this.#leader?.isConnecting === true && now < this.#connectingUntil) return undefined;
+    if (now < this.#connectingUntil && this.#leader?.isConnecting === true) return undefined;
     return this.#unlessConnecting(this.#bestForLeader(now), now);
   }
 

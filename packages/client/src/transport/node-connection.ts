@@ -196,8 +196,9 @@ export class NodeConnection {
 
   /** Whether the connection is open and the node responds. */
   isHealthy(now: number): boolean {
-    if (!this.isOpen || now < this.#avoidUntil) return false;
-    if (this.rpc!.silentMs >= NO_KEEP_ALIVE_MS) return false;
+    const { rpc } = this.#client;
+    if (rpc === undefined || this.#refusal !== undefined || now < this.#avoidUntil) return false;
+    if (rpc.silentMs >= NO_KEEP_ALIVE_MS) return false;
     return this.#pending === 0 || now - this.#answeredAt < SILENT_AFTER_MS;
   }
 

@@ -32,7 +32,7 @@ export interface ConnectionUser {
   frame(frames: FrameParser): void;
   /** Called whenever the operating system has accepted bytes. */
   progress?(): void;
-  /** Called when `mayTake` may have become true. */
+  /** Called when `hasTime` may have become true. */
   resumed?(): void;
   /**
    * Called once, after the connection was closed. `refusal` is the reason that the other side has
@@ -77,13 +77,15 @@ export class Connection {
   readonly #outboxOptions: { maxBodyBytes: number; maxQueuedBytes: number };
   readonly #keepalive: Keepalive;
   #user: ConnectionUser;
-  #closedReason: DleError | undefined;
+  /** Why the connection is closed. Undefined while it is open. */
+  closedReason: DleError | undefined;
   #reading = true;
   #parsing = false;
   #turns: FairTurns | undefined;
   /** Whether received data waits for a later turn. */
   #isPostponed = false;
-  #receivedAt = Number.NEGATIVE_INFINITY;
+  /** When data was last received. */
+  receivedAt: number = Number.NEGATIVE_INFINITY;
   #cancelPongs: (() => void) | undefined;
 
   constructor(components: ConnectionComponents, options: ConnectionOptions) {
@@ -113,7 +115,7 @@ export class Connection {
       { intervalMs: options.keepaliveMs },
     );
     socket.on('data', (chunk) => {
-      if (this.#closedReason !== undefined) return;
+      if (this.closedReason !== undefined) return;
       this.#frames.push(chunk);
       this.#receive();
     });
@@ -127,22 +129,12 @@ export class Connection {
     });
   }
 
-  /** Why the connection is closed. Undefined while it is open. */
-  get closedReason(): DleError | undefined {
-    return this.#closedReason;
-  }
-
   get bufferedBytes(): number {
     return this.#outbox.bufferedBytes;
   }
 
   get bufferedAnswerBytes(): number {
     return this.#outbox.bufferedAnswerBytes;
-  }
-
-  /** When data was last received. */
-  get receivedAt(): number {
-    return this.#receivedAt;
   }
 
   /** The number of bytes that the operating system has accepted in total. */
@@ -152,7 +144,7 @@ export class Connection {
 
   /** Sends a ping, which the other side answers with a pong. */
   ping(): void {
-    if (this.#closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
+    if (this.closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
   }
 
   /** Resets the keep-alive, as if data had been received. */
@@ -162,7 +154,7 @@ export class Connection {
 
   /** Whether a frame is partly received, and some of it arrived recently. */
   get isReceiving(): boolean {
-    return !this.#frames.between && this.#clock.now() - this.#receivedAt < IN_TRANSIT_MS;
+    return !this.#frames.between && this.#clock.now() - this.receivedAt < IN_TRANSIT_MS;
   }
 
   /**
@@ -198,8 +190,11 @@ export class Connection {
     this.#turns = undefined;
   }
 
-  /** Whether a request may be handled now: this side reads, and the turn has time left. */
-  mayTake(): boolean {
+  /**
+   * Whether a request may be handled now: this side reads, and the turn has time left. If not,
+   * `ConnectionUser.resumed` is called later.
+   */
+  hasTime(): boolean {
     if (!this.#isTaking()) return false;
     if (this.#turns?.hasTime(quickNow(this.#clock)) !== false) return true;
     this.yield();
@@ -208,7 +203,7 @@ export class Connection {
 
   /** Handles no more frames in this turn. */
   yield(): void {
-    if (this.#isPostponed || this.#turns === undefined || this.#closedReason !== undefined) return;
+    if (this.#isPostponed || this.#turns === undefined || this.closedReason !== undefined) return;
     this.#isPostponed = true;
     this.#socket.pause();
     this.pongUntilReading();
@@ -232,8 +227,7 @@ export class Connection {
 
   /** Throws DLE_CONNECTION_LOST if the connection is closed. */
   checkOpen(): void {
-    if (this.#closedReason !== undefined)
-      throw lost(this.#closedReason.message, this.#closedReason);
+    if (this.closedReason !== undefined) throw lost(this.closedReason.message, this.closedReason);
   }
 
   /**
@@ -242,7 +236,7 @@ export class Connection {
    */
   setReading(reading: boolean, isBusy: boolean): void {
     this.#keepalive.setPaused(isBusy);
-    if (reading === this.#reading || this.#closedReason !== undefined) return;
+    if (reading === this.#reading || this.closedReason !== undefined) return;
     this.#reading = reading;
     if (!reading) {
       this.#socket.pause();
@@ -258,7 +252,7 @@ export class Connection {
    * would take the silence for a process that hangs.
    */
   pongUntilReading(): void {
-    if (this.#isTaking() || this.#closedReason !== undefined) return;
+    if (this.#isTaking() || this.closedReason !== undefined) return;
     this.#cancelPongs ??= this.#clock.setTimer(() => {
       this.#cancelPongs = undefined;
       if (!this.#isTaking()) this.#pong();
@@ -279,7 +273,7 @@ export class Connection {
 
   /** Closes a broken connection immediately. Does nothing if it is closed. */
   fail(reason: DleError, refusal?: DleError): void {
-    if (this.#closedReason === undefined) this.#close(reason, refusal);
+    if (this.closedReason === undefined) this.#close(reason, refusal);
     this.#outbox.discard();
     this.#socket.destroy();
   }
@@ -290,7 +284,7 @@ export class Connection {
    * its requests were read.
    */
   close(reason: DleError, refusal: DleError | undefined, taken?: number): void {
-    if (this.#closedReason !== undefined) return;
+    if (this.closedReason !== undefined) return;
     if (refusal !== undefined) this.#outbox.put(FrameKind.refusal, 0, refusalOf(refusal, taken));
     this.#outbox.end();
     this.#close(reason);
@@ -324,7 +318,7 @@ export class Connection {
   }
 
   #close(reason: DleError, refusal?: DleError): void {
-    this.#closedReason = reason;
+    this.closedReason = reason;
     this.#keepalive.stop();
     this.#cancelPongs?.();
     // A reference to a closed connection must not keep received data in memory.
@@ -334,7 +328,7 @@ export class Connection {
   }
 
   readonly #borrow = (bytes: Uint8Array, length: number): void => {
-    if (this.#closedReason !== undefined) return;
+    if (this.closedReason !== undefined) return;
     this.#frames.borrow(bytes, length);
     this.#receive();
     this.#frames.giveBack();
@@ -343,8 +337,8 @@ export class Connection {
   #receive(): void {
     this.#keepalive.received();
     this.memory.hasMoved = true;
-    this.#receivedAt = this.#clock.now();
-    if (this.#turns?.hasTime(this.#receivedAt) === false) this.yield();
+    this.receivedAt = this.#clock.now();
+    if (this.#turns?.hasTime(this.receivedAt) === false) this.yield();
     this.#parse();
   }
 
@@ -367,7 +361,7 @@ export class Connection {
   }
 
   #isTaking(): boolean {
-    return this.#reading && !this.#isPostponed && this.#closedReason === undefined;
+    return this.#reading && !this.#isPostponed && this.closedReason === undefined;
   }
 
   #take(frames: FrameParser): void {
@@ -395,7 +389,7 @@ export class Connection {
     // Sent bytes count as a keep-alive only while this side does not read, because the operating
     // system accepts some data even if the peer is dead.
     if (!this.#reading) this.#keepalive.received();
-    if (this.#closedReason === undefined) this.#user.progress?.();
+    if (this.closedReason === undefined) this.#user.progress?.();
   }
 
   #endReason(): DleError {

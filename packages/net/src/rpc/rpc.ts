@@ -259,7 +259,7 @@ export class Rpc {
     if (length > ALWAYS_HELD_BYTES && !memory.hasRoom(length, false)) throw memory.shortage();
     const raw = copyOf(parts, length);
     const bytes = length + REQUEST_OVERHEAD_BYTES;
-    if (this.#unread.length > 0 || !this.#connection.mayTake()) {
+    if (this.#unread.length > 0 || !this.#connection.hasTime()) {
       memory.add(bytes);
       this.#unread.push({ id, control, raw });
       return undefined;
@@ -280,7 +280,7 @@ export class Rpc {
   }
 
   #serveUnread(): void {
-    while (this.#unread.length > 0 && this.#connection.mayTake()) {
+    while (this.#unread.length > 0 && this.#connection.hasTime()) {
       const { id, control, raw } = this.#unread.shift()!;
       this.#connection.memory.add(-raw.length - REQUEST_OVERHEAD_BYTES);
       this.requestCount++;

@@ -56,7 +56,7 @@ export class SharedMemory {
   readonly garbage: GarbageLimit;
   readonly #accounts = new Set<MemoryAccount>();
   /** Whether a request for memory was refused since the last check. */
-  #isShort = false;
+  isShort = false;
   #isWatching = false;
   /** Only `MemoryAccount` changes this. */
   usedBytes = 0;
@@ -69,10 +69,6 @@ export class SharedMemory {
     this.#components = components;
     this.maxBytes = options.maxBytes;
     this.garbage = new GarbageLimit(options.maxBytes);
-  }
-
-  get isShort(): boolean {
-    return this.#isShort;
   }
 
   open(holder: MemoryHolder): MemoryAccount {
@@ -101,7 +97,7 @@ export class SharedMemory {
   hasRoom(bytes: number, isFirst: boolean): boolean {
     const needed = this.usedBytes + bytes;
     if (needed <= this.maxBytes) return true;
-    this.#isShort = true;
+    this.isShort = true;
     this.#watch();
     return isFirst && needed <= 2 * this.maxBytes;
   }
@@ -121,7 +117,7 @@ export class SharedMemory {
 
   /** Closes connections without progress, the largest first, until half of the memory is free. */
   #evictStalled(): void {
-    this.#isShort = false;
+    this.isShort = false;
     this.#isWatching = false;
     const still = [...this.#accounts].filter(({ isStill }) => isStill);
     still.sort((one, other) => other.bytes - one.bytes);

@@ -75,31 +75,34 @@ export class Applier {
 
   #apply(): void {
     const { stateMachine, clock } = this.#components;
-    if (stateMachine.appliedIndex >= this.#commit) return;
+    let applied = stateMachine.appliedIndex;
+    if (applied >= this.#commit) return;
     if (this.#leftMs > 0) {
       this.#pausesAt = quickNow(clock) + this.#leftMs;
-      this.#applySome();
+      applied = this.#applySome(applied);
       this.#leftMs = this.#pausesAt - quickNow(clock);
     }
-    if (!this.#isDeferred && stateMachine.appliedIndex < this.#commit) this.#defer();
+    if (!this.#isDeferred && applied < this.#commit) this.#defer();
   }
 
-  #applySome(): void {
+  /** Returns the applied index, which was `before`. */
+  #applySome(before: number): number {
     const { stateMachine, core } = this.#components;
-    const last = Math.min(this.#commit, stateMachine.appliedIndex + MAX_ENTRIES_PER_CALL);
-    const wanted = core.groups.endAtOrAfter(last);
+    const wanted = core.groups.endAtOrAfter(Math.min(this.#commit, before + MAX_ENTRIES_PER_CALL));
     const ready = stateMachine.readyUpTo?.(wanted, this.#applyDeferred) ?? wanted;
     this.#isDeferred = ready < wanted;
     const index = this.#isDeferred ? core.groups.endAtOrBefore(ready) : wanted;
     this.#isBehind = index < this.#commit;
-    if (index <= stateMachine.appliedIndex) return;
+    if (index <= before) return before;
     // `StateMachine` hides this argument: other machines may have a second one of their own.
     const pausing: { apply(index: number, shouldPause: (at: number) => boolean): void } =
       stateMachine;
     if (stateMachine.canPause) pausing.apply(index, this.#shouldPause);
     else stateMachine.apply(index);
-    this.#isBehind = stateMachine.appliedIndex < this.#commit;
-    this.#applied(stateMachine.appliedIndex);
+    const applied = stateMachine.appliedIndex;
+    this.#isBehind = applied < this.#commit;
+    this.#applied(applied);
+    return applied;
   }
 
   readonly #shouldPause = (index: number): boolean => {

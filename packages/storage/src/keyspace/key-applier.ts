@@ -179,7 +179,7 @@ export class KeyApplier {
       // between entries add up, so if the last entry is at its expected offset, all entries are.
       const follows = (at: number): boolean =>
         entries.segmentAt(at) === segment && entries.offsetAt(at) - batch.offsetAt(at) === shift;
-      if (follows(lastIndex)) index = lastIndex + 1;
+      if (index === lastIndex || follows(lastIndex)) index = lastIndex + 1;
       else while (follows(index)) index++;
       const to = batch.offsetAt(index);
       const slot = this.#slots.slotOf(segment);

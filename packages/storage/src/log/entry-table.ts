@@ -136,9 +136,10 @@ export class EntryTable {
     const chunk = this.#chunks[number]!;
     const end = placeOf(index);
     // Most calls are about the last few entries, so it is shorter to add up from the end.
-    if (chunkOf(index) === chunkOf(this.lastIndex) && placeOf(this.lastIndex) < 2 * end) {
+    const last = end + (this.lastIndex - index) * FIELDS;
+    if (last < Math.min(2 * end, chunk.length)) {
       let bytes = 0;
-      for (let place = placeOf(this.lastIndex); place >= end; place -= FIELDS) {
+      for (let place = last; place >= end; place -= FIELDS) {
         bytes += chunk[place + 2]!;
       }
       return bytes;

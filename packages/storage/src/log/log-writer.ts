@@ -391,7 +391,7 @@ export class LogWriter {
     try {
       for (const segment of segments) await segment.datasync();
       if (newNames) await this.#vfs.syncDirectory(this.#options.directory);
-      for (const segment of [...this.#open]) {
+      for (const segment of this.#open) {
         if (!this.#isFull(segment)) continue;
         this.#open.delete(segment);
         await segment.close();

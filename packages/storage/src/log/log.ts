@@ -275,11 +275,12 @@ export class Log {
     this.checkWritable();
     const { entries } = this;
     const first = batch.firstIndex;
-    const truncates = first <= entries.lastIndex;
+    const { lastIndex } = entries;
+    const truncates = first <= lastIndex;
     if (!(!truncates || options.replaces === true))
-      throw failedAssertion(`entry ${first} after ${entries.lastIndex}`);
-    if (!(first > entries.commit && first <= entries.lastIndex + 1))
-      throw failedAssertion(`cannot write entry ${first}: the log ends at ${entries.lastIndex}`);
+      throw failedAssertion(`entry ${first} after ${lastIndex}`);
+    if (!(first > entries.commit && first <= lastIndex + 1))
+      throw failedAssertion(`cannot write entry ${first}: the log ends at ${lastIndex}`);
     if (!(batch.termAt(first) >= entries.termAt(first - 1)))
       throw failedAssertion(`the term decreases at entry ${first}`);
     const placements = this.#writer.accept({

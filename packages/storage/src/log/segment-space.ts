@@ -206,10 +206,10 @@ export class SegmentSpace implements SegmentAccounts {
       offset += needed;
     }
     segment?.reserve(Math.min(offset + behind, segment.capacity));
-    for (const begun of this.#spares.splice(0, taken)) {
+    for (; taken > 0; taken--) {
       this.#fullBytes = this.bytes;
       this.segments++;
-      this.segment = begun;
+      this.segment = this.#spares.shift();
     }
     this.#tail = offset;
     this.#openBytes = openBytes;

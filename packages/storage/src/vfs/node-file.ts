@@ -93,11 +93,14 @@ export class NodeFile implements VfsFile {
   #write(parts: readonly Uint8Array[], position: number, length: number): void {
     let rest = parts;
     for (let done = 0; done < length;) {
-      const written = this.#attempt('write', () =>
-        this.#writeSome(rest, position + done, length - done),
-      );
-      done += written;
-      if (done < length) rest = withoutFirst(rest, written);
+      this.#assertOpen('write');
+      try {
+        const written = this.#writeSome(rest, position + done, length - done);
+        done += written;
+        if (done < length) rest = withoutFirst(rest, written);
+      } catch (thrown) {
+        if (systemCode(thrown) !== 'EINTR') throw fromSystemError(thrown, 'write', this.path);
+      }
     }
   }
 

@@ -129,7 +129,8 @@ export class RaftRunner {
   readonly #components: RaftRunnerComponents;
   readonly #options: RaftRunnerOptions;
   #replica: Replica;
-  #consensus: Consensus | undefined;
+  /** Undefined while the replica is being replaced. */
+  consensus: Consensus | undefined;
   readonly #queue = new TaskQueue();
   #isStopped = false;
   #keepsReplica = false;
@@ -145,18 +146,13 @@ export class RaftRunner {
     return this.#replica;
   }
 
-  /** Undefined while the replica is being replaced. */
-  get consensus(): Consensus | undefined {
-    return this.#consensus;
-  }
-
   /** Starts Raft on the replica. Rejects if its log cannot be recovered. */
   async start(): Promise<void> {
     const replica = this.#replica;
     const { transport, clock, random, logger, turns, busy, patientClock } = this.#components;
     const snapshots = this.#components.snapshots.portOf(replica);
     const { self, electionTimeoutMs, heartbeatIntervalMs, core, entered } = this.#options;
-    const readIndexTime = new ReadIndexTime(() => this.#consensus?.coordinator.leaderMoment());
+    const readIndexTime = new ReadIndexTime(() => this.consensus?.coordinator.leaderMoment());
     const raft = await RaftNode.start(
       {
         log: replica.log,
@@ -263,7 +259,7 @@ export class RaftRunner {
       feed,
       drift,
     };
-    this.#consensus = consensus;
+    this.consensus = consensus;
     const enterRole = (): void => {
       if (raft.stopped !== undefined) return;
       entered({ name: raft.isLeader ? 'leading' : 'following', consensus });
@@ -316,9 +312,9 @@ export class RaftRunner {
       try {
         if (this.#isStopped || this.#keepsReplica) throw nodeIsStopping();
         const refusal = unavailable(`${REPLACEMENTS[name]}; try again, or ask another node`);
-        const stopped = this.#consensus;
+        const stopped = this.consensus;
         this.#endConsensus(refusal);
-        this.#consensus = undefined;
+        this.consensus = undefined;
         // Raft tolerates the loss of the messages that arrive until the next start.
         this.#components.transport.onMessage(() => {});
         this.#options.entered({ name, refusal });
@@ -344,8 +340,8 @@ export class RaftRunner {
   /** Stops Raft for good. A replacement that is in progress does not start it again. */
   stop(): void {
     this.#isStopped = true;
-    this.#consensus?.raft.stop();
-    this.#consensus?.coordinator.close();
+    this.consensus?.raft.stop();
+    this.consensus?.coordinator.close();
   }
 
   /** Stops Raft for good, rejects waiting requests and closes the connections. */
@@ -362,8 +358,8 @@ export class RaftRunner {
 
   /** Rejects waiting requests with `why`, unless they may have taken effect. */
   #endConsensus(why: DleError | undefined): void {
-    if (this.#consensus === undefined) return;
-    const { raft, coordinator, polls } = this.#consensus;
+    if (this.consensus === undefined) return;
+    const { raft, coordinator, polls } = this.consensus;
     raft.stop(why);
     coordinator.close();
     polls.close(raft.stopped!);

@@ -141,7 +141,8 @@ export function runSteps(
   const keyspace = begin();
   const { keys } = keyspace;
   const replies: Uint8Array[] = [];
-  let [bytes, changing] = [0, 0];
+  let bytes = 0;
+  let changing = 0;
   keyspace.clearsFrom = call.from;
   // A function literal that is assigned to a property would keep the whole call in the old heap.
   const whenLong = (): void => {

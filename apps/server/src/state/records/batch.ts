@@ -256,6 +256,8 @@ export class Batch implements LogProposal {
   readonly isDiskFull: boolean;
   readonly firstIndex: number;
   readonly term: number;
+  /** Index of the next entry. */
+  index: number;
   /** The atomic entry group of a large step. It ends the batch, and is proposed after the rest. */
   group:
     | { readonly proposal: GroupProposal; readonly draft: EntryDraft; write?: Write }
@@ -280,6 +282,7 @@ export class Batch implements LogProposal {
     this.term = term;
     this.isDiskFull = isDiskFull;
     this.firstIndex = firstIndex;
+    this.index = firstIndex;
   }
 
   /** The size of the entries and of the replies of `writes`. */
@@ -289,11 +292,6 @@ export class Batch implements LogProposal {
 
   get isEmpty(): boolean {
     return this.sizes.length === 0;
-  }
-
-  /** Index of the next entry. */
-  get index(): number {
-    return this.firstIndex + this.sizes.length;
   }
 
   /** Adds an entry and returns its index. */
@@ -308,6 +306,7 @@ export class Batch implements LogProposal {
     draft.addTo(this.state, index);
     this.#parts.push(draft);
     this.sizes.push(draft.bytes);
+    this.index++;
     this.bytes += draft.bytes;
     this.givesBack &&= draft.givesBack;
     for (const callback of draft.accepted) this.#accepted.push(callback);
@@ -326,6 +325,7 @@ export class Batch implements LogProposal {
       this.sizes.push(size);
       this.bytes += size;
     }
+    this.index += puts.count;
     this.givesBack = false;
     if (slot === undefined) return;
     const { key, begun, done } = slot;
@@ -374,7 +374,8 @@ export class Batch implements LogProposal {
   }
 
   write(builder: EntryBatchBuilder): void {
-    for (const [place, part] of this.#parts.entries()) {
+    for (let place = 0; place < this.#parts.length; place++) {
+      const part = this.#parts[place]!;
       if (place > 0) builder.endEntry();
       if (part instanceof EntryDraft) part.write(builder);
       else writePuts(builder, part);

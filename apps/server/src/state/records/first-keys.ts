@@ -106,7 +106,8 @@ export class FirstKeys {
   /** Binary search: returns the place of the first front that ends above `key`. */
   #firstBeyond(key: Uint8Array): number {
     const fronts = this.#fronts;
-    let [from, to] = [0, fronts.length];
+    let from = 0;
+    let to = fronts.length;
     while (from < to) {
       const middle = (from + to) >>> 1;
       if (isBelow(key, fronts[middle]!.lt)) to = middle;

@@ -95,7 +95,7 @@ export class LatestState {
     this.#index = index;
     if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
     if (value === undefined) this.noteDelete(key, index);
-    else this.#firstKeys.added(key);
+    else if (!this.#firstKeys.isEmpty) this.#firstKeys.added(key);
   }
 
   /** Adds an entry for each put, from `firstIndex` on. */

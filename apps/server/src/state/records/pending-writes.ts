@@ -67,12 +67,8 @@ export class PendingWrites {
 
   /** Forgets the entries up to `index`. The puts of a request may stay until its last one goes. */
   removeUpTo(index: number): void {
-    let applied = 0;
-    for (const { puts, firstIndex } of this.#puts) {
-      if (firstIndex + puts.count - 1 > index) break;
-      applied++;
-    }
-    if (applied > 0) this.#puts.splice(0, applied);
+    const all = this.#puts;
+    while (all.length > 0 && all[0]!.firstIndex + all[0]!.puts.count - 1 <= index) all.shift();
     const writes = this.#writes;
     for (; this.#first < writes.length; this.#first++) {
       const write = writes[this.#first]!;
