@@ -249,8 +249,8 @@ export class Rpc {
   }
 
   /**
-   * Takes a request of the other side in this thread, behind all its earlier ones. Returns the reply
-   * if it is there at once.
+   * Takes a request of the other side in this thread, behind all its earlier ones. Returns the
+   * reply if it is there at once.
    */
   #takeNear(id: number, control: Control, parts: RawParts | undefined): Reply | undefined {
     const { memory } = this.#connection;
