@@ -32,6 +32,7 @@ export {
 export { nativeBinding } from './native/native.js';
 export type { DamagedRecord, SavedLog } from './repair/node-log.js';
 export { type NodeRepair, type RepairComponents, repair } from './repair/repair.js';
+export { resultOf, run, type ScanTask } from './scan/task.js';
 export {
   MAX_BATCH_BYTES,
   MAX_ENTRY_RECORDS,
@@ -41,6 +42,7 @@ export type { SnapshotExport } from './snapshot/snapshot-export.js';
 export type { ImportOptions, SnapshotImporter } from './snapshot/snapshot-importer.js';
 export { abandonSnapshot, discardImport } from './snapshot/staging.js';
 export { waitForLock } from './store/lock-wait.js';
+export { NodeFollower } from './store/node-follower.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { directoryModeIn } from './vfs/file-system.js';

@@ -12,6 +12,12 @@ export interface SealedFile {
   readonly header: HintFileHeader;
 }
 
+/** A file that compaction has replaced. A read-only store may never have seen its hint file. */
+export interface RetiredFile {
+  readonly id: number;
+  readonly header: Pick<HintFileHeader, 'segmentBytes' | 'blocks'>;
+}
+
 /** Keeps all files that were in use when it was taken from being deleted. */
 export interface Hold {
   /** The sealed files that were in use, ordered by id. */
@@ -28,7 +34,7 @@ interface Holder {
 }
 
 interface Retired {
-  readonly file: SealedFile;
+  readonly file: RetiredFile;
   /** Number of the change that removed the file. */
   readonly change: number;
 }
@@ -39,7 +45,7 @@ export interface CatalogComponents {
   /** Asks for the release of holds that are kept only for later reads. */
   readonly releaseIdle: () => void;
   /** Called when nothing uses the file any more and it can be deleted. */
-  readonly free: (file: SealedFile) => void;
+  readonly free: (file: RetiredFile) => void;
 }
 
 /**
@@ -136,7 +142,7 @@ export class Catalog {
   }
 
   /** Adds and removes files in one step. */
-  change(added: readonly SealedFile[], retired: ReadonlySet<SealedFile> = new Set()): void {
+  change(added: readonly SealedFile[], retired: ReadonlySet<RetiredFile> = new Set()): void {
     this.#components.releaseIdle();
     this.#originals = undefined;
     this.#changes++;

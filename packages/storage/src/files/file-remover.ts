@@ -4,7 +4,7 @@ import type { SegmentSlots } from '../key-index/position.js';
 import type { Log } from '../log/log.js';
 import type { SegmentFiles } from '../log/segment-files.js';
 import type { Vfs } from '../vfs/vfs.js';
-import type { SealedFile } from './catalog.js';
+import type { RetiredFile } from './catalog.js';
 import type { LiveBytes } from './live-bytes.js';
 import type { SegmentMaps } from './segment-maps.js';
 
@@ -33,7 +33,7 @@ export class FileRemover {
     this.#directory = directory;
   }
 
-  free({ id, header }: SealedFile): void {
+  free({ id, header }: RetiredFile): void {
     const { files, slots, live, maps, log } = this.#components;
     const path = files.pathOf(id);
     const slot = slots.slotOf(id);

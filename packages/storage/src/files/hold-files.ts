@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { DleError } from '@dle/common';
 import { parseHintFileName } from '../hint-files/hint-file-format.js';
 import { parseSortedName } from '../hint-files/sorted-table.js';
+import { parseEntryFileName } from '../log/entry-file.js';
 import { FLUSH_MARK_NAME } from '../log/flush-mark.js';
 import { isMilestoneName } from '../log/milestone.js';
 import { parseSegmentName } from '../log/segment-header.js';
@@ -13,6 +14,8 @@ import { MANIFEST_NAME } from './manifest.js';
 
 /** An attempt fails only if compaction ends a job during the few milliseconds that it takes. */
 const MAX_ATTEMPTS = 100;
+
+const DATA_NAMES = [parseSegmentName, parseSortedName, parseHintFileName, parseEntryFileName];
 
 /**
  * Opens all files of a store that another process may be writing to, so that they belong together
@@ -54,9 +57,7 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
       parseHintFileName(name) !== undefined || isMilestoneName(name);
     const names = [...earlier.filter(tellsEnd), ...later.filter((name) => !tellsEnd(name))];
     for (const name of names) {
-      const isData = [parseSegmentName, parseSortedName, parseHintFileName].some(
-        (parse) => parse(name) !== undefined,
-      );
+      const isData = DATA_NAMES.some((parse) => parse(name) !== undefined);
       const file = isData || name === INDEX_FILE_NAME ? open(name) : undefined;
       if (file !== undefined) files.set(name, file);
     }
@@ -78,7 +79,7 @@ async function tryToHold(vfs: Vfs, directory: string): Promise<HeldFiles | undef
  * Reads a file into memory and closes it. This keeps the present content of a file that the writer
  * will change or replace. On Windows, the writer could not replace a file that is open.
  */
-async function inMemory(file: VfsFile): Promise<VfsFile> {
+export async function inMemory(file: VfsFile): Promise<VfsFile> {
   const bytes = new Uint8Array(file.size());
   const content = bytes.subarray(0, await file.read(bytes, 0));
   const kept = new ReadOnlyFile(file, { content });

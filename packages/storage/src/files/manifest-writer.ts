@@ -88,6 +88,11 @@ export class ManifestWriter {
     return this.#manifest;
   }
 
+  /** In a read-only store: takes the manifest that the writer of the store has written. */
+  adopt(manifest: Manifest): void {
+    this.#manifest = manifest;
+  }
+
   /** An unused number for a sorted run. */
   get nextRun(): number {
     const runs = this.#components.catalog.files.map(({ run }) => run);

@@ -88,6 +88,8 @@ const MAX_PREPARED_BYTES = 1024 * 1024;
 
 /** Applies log entries to the key index, in log order. */
 export class KeyApplier {
+  /** If false, the key index stays empty, and only range scans find keys. */
+  hasIndex = true;
   /** A key index from the index file already reflects the entries up to this one. */
   loadedIndex = 0;
   /** The size of the entries that were applied since the key index was loaded or rebuilt. */
@@ -120,7 +122,8 @@ export class KeyApplier {
    * unreadable may be there twice.
    */
   get isExact(): boolean {
-    return this.#unfinished === 0 && this.#segments.unreadable === 0 && !this.clears.isPending;
+    const isComplete = this.hasIndex && this.#unfinished === 0;
+    return isComplete && this.#segments.unreadable === 0 && !this.clears.isPending;
   }
 
   get hasMetDamage(): boolean {
@@ -183,7 +186,7 @@ export class KeyApplier {
       else while (follows(index)) index++;
       const to = batch.offsetAt(index);
       const slot = this.#slots.slotOf(segment);
-      if (lastIndex > this.loadedIndex) {
+      if (lastIndex > this.loadedIndex && this.hasIndex) {
         this.#applyRun(batch.bytes, from, to, { slot, shift, onFound, onCounted });
         this.appliedBytes += to - from;
       }

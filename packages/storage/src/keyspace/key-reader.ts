@@ -29,6 +29,8 @@ interface KeyReaderComponents {
  * Without the addon, and if C returns `ASK`, TypeScript reads the record with `pread`.
  */
 export class KeyReader {
+  /** Finds a key by a range scan. Set in a store without a key index, for `getSync`, `getEntry` and `locate`. */
+  scan: ((key: Uint8Array) => LocatedValue | undefined) | undefined;
   readonly #index: KeyIndex;
   readonly #reader: SegmentReader;
   readonly #native: NativeIndex | undefined;
@@ -56,8 +58,9 @@ export class KeyReader {
     return this.#clears.isPending ? undefined : this.#native;
   }
 
-  /** Whether it is certain that a read of `key` does not wait for the disk. */
+  /** Whether it is certain that a read of `key` does not wait for the disk, or there is no other way. */
   isCached(key: Uint8Array): boolean {
+    if (this.scan !== undefined) return true;
     return this.#native !== undefined && this.#native.lookup.isKeyCached(key, true) > 0;
   }
 
@@ -74,6 +77,7 @@ export class KeyReader {
 
   /** Returns a copy of the value. */
   getSync(key: Uint8Array): StoredBytes | undefined {
+    if (this.scan !== undefined) return this.getEntry(key)?.value;
     const pool = this.#pool;
     const native = this.usableNative();
     if (native !== undefined) {
@@ -134,6 +138,7 @@ export class KeyReader {
 
   /** As `getEntry`, but a value above `maxCopied` bytes may stay in its memory map. */
   locate(key: Uint8Array, maxCopied: number): LocatedValue | undefined {
+    if (this.scan !== undefined) return this.scan(key);
     const pool = this.#pool;
     const native = this.usableNative();
     if (native !== undefined) {

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { DleError, StoredBytes } from '@dle/common';
-import { isBytes } from '@dle/common/internal';
+import { bytesOf, isBytes } from '@dle/common/internal';
 import { type ClearList, unlessCleared } from '../files/clear-list.js';
 import type { RecordLoader, Wanted } from '../files/record-loader.js';
 import type { NativeIndex } from '../files/segment-maps.js';
@@ -164,6 +164,8 @@ export class ManyReader {
 
   /** As `getEntries`, but values above `maxCopied` bytes may stay in their memory maps. */
   locate(keys: readonly BytesLike[], maxCopied: number): (LocatedValue | undefined)[] {
+    const { scan } = this.#reader;
+    if (scan !== undefined) return keys.map((key) => scan(bytesOf(key, 'key')));
     const table = this.#tableOf(keys);
     const entries: (LocatedValue | undefined)[] = new Array(table.count).fill(undefined);
     this.#verifySync(table, (at, { value, index }) => {

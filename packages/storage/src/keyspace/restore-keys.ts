@@ -27,10 +27,11 @@ export async function restoreKeys(
   hintFiles: HintFiles,
   runs: readonly (readonly SegmentInfo[])[],
   counter?: KeyCounter,
+  signal?: AbortSignal,
 ): Promise<void> {
   for (let left = runs.length; left > 0;) {
     try {
-      await merge(keys, hintFiles, runs, counter);
+      await merge(keys, hintFiles, runs, counter, signal);
       left = 0;
     } catch (thrown) {
       if (!(thrown instanceof SourceFailed)) throw thrown;
@@ -46,12 +47,14 @@ async function merge(
   hintFiles: HintFiles,
   runs: readonly (readonly SegmentInfo[])[],
   counter: KeyCounter | undefined,
+  signal: AbortSignal | undefined,
 ): Promise<void> {
   const open = async (file: SegmentInfo): Promise<BlockSource> =>
     tracing(await hintFiles.open(file, runs.length));
   const sources = runs.map((files) => new ConcatenatedHintFiles(files, open));
   const running = keys.merge(sources.length, counter);
   const fill = async (place: number): Promise<void> => {
+    signal?.throwIfAborted();
     const source = sources[place]!;
     const block = await source.next();
     if (block === undefined) return;

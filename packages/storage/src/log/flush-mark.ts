@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { isDleError } from '@dle/common';
+import { crc32, isDleError, toBytes } from '@dle/common';
 import { readUint64, writeUint64 } from '@dle/common/internal';
 import { isDamage } from '../shared/errors.js';
 import { replaceFile } from '../vfs/replace-file.js';
@@ -28,8 +28,23 @@ const FORMAT: FileHeaderFormat = {
 export const FLUSH_MARK_NAME = 'flushed';
 
 /** The two copies are in separate disk blocks, so one damaged block cannot destroy both. */
-const COPY_BYTES = 4096;
-const MARK_BYTES = COPY_BYTES + FILE_HEADER_BYTES;
+export const COPY_BYTES = 4096;
+export const MARK_BYTES: number = COPY_BYTES + FILE_HEADER_BYTES;
+/** The size of the boot tag, which may follow the second copy. */
+export const BOOT_TAG_BYTES = 8;
+
+/**
+ * Returns the tag of this boot of the machine, or undefined if the system does not tell boots
+ * apart. A flush mark with this tag covers every acknowledged write. Any other may lag behind,
+ * because it is not flushed with the log.
+ */
+export function bootTagOf(vfs: Vfs): Uint8Array | undefined {
+  const id = vfs.bootId?.();
+  if (!id) return undefined;
+  const tag = Buffer.alloc(BOOT_TAG_BYTES, 'BOOT');
+  tag.writeUInt32LE(crc32(toBytes(id)), 4);
+  return tag;
+}
 
 /** The last flushed frame. */
 export interface FlushedEnd {
@@ -171,6 +186,8 @@ export class FlushMark {
   #recorded: number;
   /** The last frame that both copies record on the disk; -1 if unknown. */
   #synced = -1;
+  /** The boot tag, until it is in the file. */
+  #unwrittenTag: Uint8Array | undefined;
 
   private constructor(file: VfsFile, mark: FoundMark) {
     this.#file = file;
@@ -203,25 +220,43 @@ export class FlushMark {
     }
   }
 
-  /** Records that the log is flushed up to `end`. Throws `DLE_IO`. */
-  record(end: FlushedEnd): void {
+  /** Adds the boot tag to the file with the next mark. */
+  tag(vfs: Vfs): void {
+    this.#unwrittenTag = bootTagOf(vfs);
+  }
+
+  /**
+   * Records that the log is flushed up to `end`. Returns false if the disk has no space for that.
+   * Throws `DLE_IO`.
+   */
+  record(end: FlushedEnd): boolean {
     fill(this.#view, end);
     sealFileHeader(this.#bytes, this.#view);
     this.#recorded = end.lastSequence;
-    this.#write();
+    return this.#write();
   }
 
-  /** Replaces the file if it is damaged or missing. Rejects with `DLE_IO`, `DLE_DISK_FULL`. */
-  async replaceIfDamaged(vfs: Vfs, directory: string): Promise<void> {
-    if (!this.#isDamaged(vfs, directory)) return;
+  /**
+   * Replaces the file if it is damaged or missing, and returns undefined otherwise. Nothing may be
+   * recorded meanwhile. Throws or rejects with `DLE_IO`, `DLE_DISK_FULL`.
+   */
+  replaceIfDamaged(vfs: Vfs, directory: string): Promise<void> | undefined {
+    return this.#isDamaged(vfs, directory) ? this.#replace(vfs, directory) : undefined;
+  }
+
+  async #replace(vfs: Vfs, directory: string): Promise<void> {
     const content = new Uint8Array(MARK_BYTES);
     for (const offset of [0, COPY_BYTES]) content.set(this.#bytes, offset);
     await replaceFile(vfs, directory, FLUSH_MARK_NAME, [content]);
     const old = this.#file;
     this.#file = vfs.openSync(flushMarkPath(directory));
-    // Marks written during the replacement went into the old file.
-    this.#write();
     this.#synced = -1;
+    try {
+      // Other processes may have the old file open, and must not trust it any more.
+      old.writeSync([new Uint8Array(MARK_BYTES)], 0);
+    } catch {
+      // They also check that their file has its name.
+    }
     await old.close();
   }
 
@@ -252,14 +287,13 @@ export class FlushMark {
     return this.#file.close();
   }
 
-  /**
-   * Writes the next copy. Returns false if a copy-on-write file system has no space. That is safe,
-   * because the older mark only claims less.
-   */
+  /** Writes the next copy. Returns false if a copy-on-write file system has no space. */
   #write(): boolean {
     try {
       this.#file.writeSync([this.#bytes], this.#offset);
       this.#offset = COPY_BYTES - this.#offset;
+      if (this.#unwrittenTag !== undefined) this.#file.writeSync([this.#unwrittenTag], MARK_BYTES);
+      this.#unwrittenTag = undefined;
       return true;
     } catch (thrown) {
       if (!isDleError(thrown, 'DLE_DISK_FULL')) throw thrown;

@@ -30,6 +30,11 @@ export interface LogOptions {
    * Default false.
    */
   readonly hasMilestone?: boolean | undefined;
+  /**
+   * Whether other processes read the log up to its flush mark. A flush then fails if the mark
+   * cannot be written. Default false.
+   */
+  readonly hasReaders?: boolean | undefined;
   /** Writes nothing, and requires an existing log. Default false. */
   readonly readOnly?: boolean | undefined;
   /**

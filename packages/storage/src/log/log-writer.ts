@@ -398,7 +398,8 @@ export class LogWriter {
       }
       // The flush mark is written before any write is acknowledged, so that recovery can detect a
       // lost end.
-      if (end !== undefined) this.marks.record(end);
+      if (this.marks.replacing !== undefined) await this.marks.replacing;
+      if (end !== undefined) this.marks.record(end, this.#source.freeSpace);
     } catch (thrown) {
       this.#flushing = false;
       this.fail(thrown);

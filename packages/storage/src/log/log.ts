@@ -135,6 +135,7 @@ export class Log {
         mark,
         checkInPlace: () => parts.lock.checkInPlace(),
         hasMilestone: options.hasMilestone === true,
+        hasReaders: options.hasReaders === true,
       },
       {
         localState,
@@ -250,15 +251,10 @@ export class Log {
     this.#writer.follow(segment, sequence);
   }
 
-  /**
-   * For a read-only log: call it before `follow` gets the first frame of `segment`. Returns the
-   * previous segment, which is now sealed.
-   */
-  followInto(segment: number): SealedSegment {
-    const sealed = { id: this.lastSegment, lastSequence: this.accepted };
-    this.#withoutCheckpoint.push(sealed);
+  /** For a read-only log: call it before `follow` gets the first frame of `segment`. */
+  followInto(segment: number): void {
+    this.#withoutCheckpoint.push({ id: this.lastSegment, lastSequence: this.accepted });
     this.#writer.space.noteSegment(segment);
-    return sealed;
   }
 
   get counters(): { segments: number; bytes: number; flushes: number; frames: number } {
@@ -522,6 +518,8 @@ export class Log {
    * space.
    */
   forgetFile(segment: number): Promise<void> {
+    const place = this.#withoutCheckpoint.findIndex(({ id }) => id === segment);
+    if (place >= 0) this.#withoutCheckpoint.splice(place, 1);
     return this.#files.forget(segment);
   }
 

@@ -1,4 +1,4 @@
-import { type Clock, isDleError } from '@dle/common';
+import { type Clock, DleError, isDleError } from '@dle/common';
 import { TaskQueue } from '@dle/common/internal';
 import type { Vfs } from '../vfs/vfs.js';
 import type { FlushedEnd, FlushMark } from './flush-mark.js';
@@ -16,6 +16,8 @@ export interface MarkKeeperOptions {
   readonly mark: FlushMark | undefined;
   /** As in `LogOptions`. */
   readonly hasMilestone: boolean;
+  /** As in `LogOptions`. */
+  readonly hasReaders: boolean;
 }
 
 /**
@@ -23,6 +25,8 @@ export interface MarkKeeperOptions {
  * must stop all writing.
  */
 export class MarkKeeper {
+  /** Set while the file is being replaced. `record` has to wait for that. Never rejects. */
+  replacing: Promise<void> | undefined;
   readonly #components: { readonly vfs: Vfs; readonly clock: Clock };
   readonly #options: MarkKeeperOptions;
   readonly #fail: (thrown: unknown) => void;
@@ -39,15 +43,27 @@ export class MarkKeeper {
     this.#components = components;
     this.#options = options;
     this.#fail = fail;
+    this.#tag();
   }
 
   get exists(): boolean {
     return this.#options.mark !== undefined;
   }
 
-  /** Records a flush of the log, before anything is acknowledged. Throws `DLE_IO`. */
-  record(end: FlushedEnd): void {
-    this.#options.mark?.record(end);
+  /**
+   * Records a flush of the log, before anything is acknowledged. A copy-on-write file system may
+   * have no space for that. An older mark does recovery no harm, but readers would miss the writes.
+   * So for them, `freeSpace` is called. Throws `DLE_IO`, `DLE_DISK_FULL`.
+   */
+  record(end: FlushedEnd, freeSpace: () => boolean): void {
+    const { mark, hasReaders, directory } = this.#options;
+    if (mark === undefined || mark.record(end) || !hasReaders) return;
+    if (freeSpace() && mark.record(end)) return;
+    throw new DleError('DLE_DISK_FULL', `the disk has no space for the flush mark of ${directory}`);
+  }
+
+  #tag(): void {
+    if (this.#options.hasReaders) this.#options.mark?.tag(this.#components.vfs);
   }
 
   /** Notes that a file was added to the store, so that the next `sync` moves the milestone. */
@@ -83,11 +99,21 @@ export class MarkKeeper {
   /** Replaces the flush mark if it is damaged or missing. */
   async check(): Promise<void> {
     const { mark, directory } = this.#options;
-    await mark?.replaceIfDamaged(this.#components.vfs, directory).catch((thrown) => {
-      // On a full disk, the next check retries.
-      if (!isDleError(thrown, 'DLE_DISK_FULL')) this.#fail(thrown);
-    });
+    try {
+      this.replacing ??= mark
+        ?.replaceIfDamaged(this.#components.vfs, directory)
+        ?.then(() => this.#tag(), this.#failUnlessFull)
+        .finally(() => (this.replacing = undefined));
+    } catch (thrown) {
+      this.#failUnlessFull(thrown);
+    }
+    await this.replacing;
   }
+
+  /** On a full disk, the next check retries. */
+  readonly #failUnlessFull = (thrown: unknown): void => {
+    if (!isDleError(thrown, 'DLE_DISK_FULL')) this.#fail(thrown);
+  };
 
   async close(): Promise<void> {
     await this.#queue.idle();

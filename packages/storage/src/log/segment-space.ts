@@ -52,6 +52,7 @@ export interface SegmentAccounts {
   /** The highest id in use. */
   readonly lastId: number;
   takeId(): number;
+  noteSegment(id: number): void;
   adjust(segments: number, bytes: number): void;
   hasTaken(bytes: number): boolean;
   /** Allocated size of the active segment in bytes; 0 if there is none. */

@@ -1,6 +1,6 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
 import { EMPTY_BYTES } from '@dle/common/internal';
-import type { Catalog, SealedFile } from '../files/catalog.js';
+import type { Catalog, RetiredFile } from '../files/catalog.js';
 import type { ClearList } from '../files/clear-list.js';
 import type { DamageList } from '../files/damage.js';
 import type { LiveBytes } from '../files/live-bytes.js';
@@ -64,6 +64,7 @@ export interface OrderedComponents {
       readonly appliedIndex: number;
       readonly size: number;
       readonly isExact: boolean;
+      readonly hasIndex: boolean;
       readonly clears: ClearList;
     };
   /** Receives damaged hint files. */
@@ -132,6 +133,7 @@ export class RangeScans implements IteratorHost {
     const { vfs, clock, files, slots, dead, applied, native, damages, live } = components;
     this.#components = components;
     this.slices = new TimeSlices(clock);
+    if (!applied.hasIndex) components.reader.scan = (key) => this.#scanFor(key);
     const pieceBytes = options.sharesThread ? SMALL_PIECE_BYTES : undefined;
     const gatherer = native === undefined ? typescriptGatherer : nativeGatherer(native, pieceBytes);
     const unindexed = {
@@ -152,7 +154,9 @@ export class RangeScans implements IteratorHost {
         lookup: native?.lookup,
         unindexed,
         hasLiveRecords: ({ id }) =>
-          live.liveOf(slots.slotOf(id)) !== 0 || components.catalog.isCopied(id),
+          !applied.hasIndex ||
+          live.liveOf(slots.slotOf(id)) !== 0 ||
+          components.catalog.isCopied(id),
         // Read at once if the bytes are cached: a read in the thread pool would take longer than
         // the rest of a short range.
         readCached: (file, length, position) => {
@@ -283,16 +287,15 @@ export class RangeScans implements IteratorHost {
     return this.#readSync(range, 'keys', snapshot);
   }
 
-  *#readSync(range: Range, shape: 'keys' | 'values', snapshot?: Snapshot): Generator<StoredBytes> {
-    const iterator = this.#iterate<StoredBytes>(range, shape, { snapshot });
+  *#readSync<T = StoredBytes>(range: Range, shape: Shape, snapshot?: Snapshot): Generator<T> {
+    const iterator = this.#iterate<T>(range, shape, { snapshot });
     try {
       for (let keys = iterator.nextvSync(KEYS_AT_ONCE); keys.length > 0;) {
         yield* keys;
         keys = iterator.nextvSync(KEYS_AT_ONCE);
       }
     } finally {
-      // No read is pending, so the iterator closes synchronously.
-      void iterator.close();
+      iterator.end();
     }
   }
 
@@ -364,7 +367,7 @@ export class RangeScans implements IteratorHost {
   }
 
   /** Call it when the file is deleted. */
-  forget(file: SealedFile): void {
+  forget(file: RetiredFile): void {
     this.#sealed.forget(file);
   }
 
@@ -430,7 +433,8 @@ export class RangeScans implements IteratorHost {
   }
 
   mayHave(key: Uint8Array): boolean {
-    return this.#components.index.firstCandidate(key) !== NO_POSITION;
+    const { applied, index } = this.#components;
+    return !applied.hasIndex || index.firstCandidate(key) !== NO_POSITION;
   }
 
   /** Stops sharing the latest view with new reads. Call it before the files change. */
@@ -459,6 +463,11 @@ export class RangeScans implements IteratorHost {
     const isNow = snapshot === undefined || isClosed;
     const view = isNow ? this.#takeView() : this.#viewOf(snapshot).retain();
     return new StoreIterator<T>(this, { view, range, shape, signal, refusal });
+  }
+
+  #scanFor(key: Uint8Array): StoredValue | undefined {
+    const [entry] = this.#readSync<StoredValue>(only(boundBytes(key)), 'entries');
+    return entry;
   }
 
   /** Returns the newest record of `key` if `view` contains it. This is the fastest lookup. */

@@ -1,4 +1,4 @@
-import type { SealedFile } from '../files/catalog.js';
+import type { RetiredFile, SealedFile } from '../files/catalog.js';
 import { type DamageList, damageIn } from '../files/damage.js';
 import { HintFileEncoder } from '../hint-files/hint-file-encoder.js';
 import { type HintFileHeader, hintFileName } from '../hint-files/hint-file-format.js';
@@ -77,7 +77,7 @@ export class SealedSources {
   }
 
   /** Call it when the file is deleted. */
-  forget({ id, header }: SealedFile): void {
+  forget({ id, header }: RetiredFile): void {
     this.#cache.forget(id, header.blocks);
     // An error of closing a file that was only read is harmless.
     this.#hintFiles.forget(id).catch(() => undefined);

@@ -150,7 +150,8 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
   }
 
   /**
-   * As `nextv`, in the packed form that the network uses. Stops at about `maxBytes` bytes.
+   * As `nextv`, in the packed form that the network uses. Stops at about `maxBytes` bytes. It
+   * returns a promise only if it has to wait, and throws otherwise.
    *
    * @internal
    */
@@ -158,12 +159,15 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
     this: StoreIterator<StoredKey>,
     count: number,
     maxBytes: number,
-  ): Promise<PackedEntries> {
+  ): PackedEntries | Promise<PackedEntries> {
     if (Number.isNaN(count + maxBytes)) {
       const message = 'nextPacked needs the number of results and their size in bytes';
-      return this.#host.slices.refuse(new DleError('DLE_INVALID_ARGUMENT', message));
+      throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
-    return this.#inTurn(() => this.#takePacked(count, maxBytes));
+    const work = () => this.#takePacked(count, maxBytes);
+    if (this.#pending !== undefined) return this.#inTurn(work);
+    const result = this.#call(work, undefined);
+    return result instanceof Promise ? this.#waitFor(result) : result;
   }
 
   /**
@@ -230,6 +234,13 @@ export class StoreIterator<T> implements AsyncIterable<T>, AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  /** As `close`, without a promise. @internal */
+  end(): void {
+    this.#closed = true;
+    if (this.#pending === undefined) this.#release();
+    else void this.close();
   }
 
   /** Supports `for await`. The end of the loop closes the iterator. */

@@ -1,5 +1,5 @@
 import type { Clock } from '@dle/common';
-import { endOfTurn, quickNow } from '@dle/common/internal';
+import { assert, endOfTurn, quickNow } from '@dle/common/internal';
 import { allEnded } from '../shared/all-ended.js';
 import { fairPause } from '../shared/fair-pause.js';
 import type { VfsFile } from '../vfs/vfs.js';
@@ -41,6 +41,19 @@ export function runSync<T>(work: ScanTask<T>, first?: ScanWait): T {
 export function run<T>(work: ScanTask<T>): T | Promise<T> {
   const step = work.next();
   return step.done === true ? step.value : finish(work, step.value);
+}
+
+/** Lets a task that is run by `run` wait for a result, unless it is there already. */
+export function* resultOf<T>(result: T | Promise<T>): ScanTask<T> {
+  if (!(result instanceof Promise)) return result;
+  let value: T | undefined;
+  yield {
+    runSync: () => assert(false, 'this task cannot run synchronously'),
+    run: async () => {
+      value = await result;
+    },
+  };
+  return value as T;
 }
 
 async function finish<T>(work: ScanTask<T>, first: ScanWait): Promise<T> {

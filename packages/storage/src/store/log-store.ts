@@ -104,8 +104,9 @@ export class LogStore {
     const { durability = 'flush' } = checked;
     isFlush(durability);
     const place = absolutePath(directory, 'open');
-    const { counter } = components;
-    const open = () => openParts({ ...componentsOf(components), counter }, place, checked);
+    const { counter, following } = components;
+    const open = () =>
+      openParts({ ...componentsOf(components), counter, following }, place, checked);
     const create = async (): Promise<LogStore> => {
       // An injected file system has no directories that people could confuse.
       if (components.vfs === undefined) await refuseOtherDatabase(place, 'store');
@@ -552,7 +553,7 @@ export class LogStore {
   apply(index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     this.#checkOpen();
     this.#parts.keys.space.applyUpTo(this.log.entries, index, onFound, onCounted);
-    this.#parts.replicated?.sealed.check();
+    this.#parts.replicated?.sealed?.check();
   }
 
   /** Replicated mode: the last floor that was set. Its `index` is 0 if there is none. @internal */
@@ -694,9 +695,10 @@ export class LogStore {
   /**
    * Lets a read-only store catch up with the writer. It then sees all writes that had finished
    * before the call. Open snapshots and iterators keep their state. Reads only what was written
-   * since the last call, and concurrent calls share the work. After compaction has removed files,
-   * it takes as long as `open`. Does nothing if the store was opened for writing. Rejects as `open`
-   * does; then the store may show only the first of the new writes.
+   * or compacted since the last call, and concurrent calls share the work. If compaction has
+   * removed a part of the log that it has not read, it takes as long as `open`. Does nothing if the
+   * store was opened for writing. Rejects as `open` does; then the store may show only the first of
+   * the new writes.
    */
   async refresh(): Promise<void> {
     return this.#paced(async () => {

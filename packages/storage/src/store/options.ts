@@ -68,6 +68,7 @@ const OPEN_OPTIONS: OptionNames<LogStoreOptions> = {
   replicated: true,
   reachesSegment: false,
   isOnlyCopy: false,
+  hasReaders: false,
   readOnly: true,
   shared: true,
   lockTimeoutMs: true,
@@ -167,7 +168,7 @@ export function componentsOf({
   vfs = new NodeVfs(),
   clock = systemClock,
   random = systemRandom,
-}: LogStoreComponents): Complete<Omit<LogStoreComponents, 'counter'>> {
+}: LogStoreComponents): Complete<Omit<LogStoreComponents, 'counter' | 'following'>> {
   return { vfs, clock, random };
 }
 

@@ -21,8 +21,10 @@ export async function openBesideWriter<Opened>(
   vfs: Vfs,
   directory: string,
   open: (vfs: Vfs, isWritten: boolean) => Promise<Opened>,
+  isOfNode: boolean,
 ): Promise<Opened> {
-  let isWritten = false;
+  // A look at the lock of a node would keep the next one from starting.
+  let isWritten = isOfNode;
   for (let attempt = 1; ; attempt++) {
     const held = await holdFiles(vfs, directory);
     try {
@@ -37,7 +39,7 @@ export async function openBesideWriter<Opened>(
       await held.close();
       if (!isDamage(thrown) || attempt === MAX_ATTEMPTS) throw thrown;
       // A log that grows during recovery looks damaged.
-      isWritten = await isLocked(vfs, directory);
+      isWritten = isOfNode || (await isLocked(vfs, directory));
     }
   }
 }

@@ -12,13 +12,14 @@ import { EntryFiles } from './entry-files.js';
 import { IndexFile, savedSeed } from './index-file.js';
 import { NEEDS_CAUTION, Start } from './start.js';
 import { SegmentSizes } from './store-sizes.js';
-import type { LogStoreOptions } from './types.js';
+import type { Following, LogStoreOptions } from './types.js';
 
 export interface PartsComponents {
   readonly vfs: Vfs;
   readonly clock: Clock;
   readonly random: Random;
   readonly counter?: KeyCounter | undefined;
+  readonly following?: Following | undefined;
 }
 
 export interface RecoveryOptions extends LogStoreOptions {
@@ -83,7 +84,7 @@ async function attempt(
 ): Promise<Recovered> {
   const { vfs, clock, random } = components;
   const { directory, readOnly = false, replicated = false, isWritten } = options;
-  const { idleFlushMs, tailCacheBytes, reachesSegment, isOnlyCopy } = options;
+  const { idleFlushMs, tailCacheBytes, reachesSegment, isOnlyCopy, hasReaders } = options;
   const parts = await createFirstParts(components, options, isCautious);
   const { keys, sizes, start, hintFiles, indexFile, writes } = parts;
   let log: Log | undefined;
@@ -99,6 +100,7 @@ async function attempt(
         reachesSegment,
         hasMilestone: !replicated,
         isOnlyCopy,
+        hasReaders,
         readOnly,
         isWritten,
       },
@@ -119,20 +121,21 @@ async function attempt(
 }
 
 async function createFirstParts(
-  { vfs, clock, random, counter }: PartsComponents,
+  { vfs, clock, random, counter, following }: PartsComponents,
   { directory, segmentSize = DEFAULT_SEGMENT_BYTES, replicated = false }: RecoveryOptions,
   isCautious: boolean,
 ): Promise<FirstParts> {
   const files = new SegmentFiles(vfs, directory);
   const seed = await savedSeed(vfs, directory);
   const keys = createKeyState({ files, random, clock }, segmentSize, seed);
+  keys.space.hasIndex = following?.hasIndex ?? true;
   const background = new Background({ vfs, clock }, directory, replicated);
   const { pause } = background;
   const hintFiles = new HintFiles({ vfs, builder: background }, directory);
   const entryFiles = new EntryFiles({ vfs, hintFiles, pause }, directory);
   const indexFile = new IndexFile({ vfs, files, hintFiles, keys, counter, pause });
   const start = new Start(
-    { vfs, files, hintFiles, entryFiles, indexFile, keys: keys.space, counter },
+    { vfs, files, hintFiles, entryFiles, indexFile, keys: keys.space, counter, following },
     { directory, replicated, isCautious },
   );
   const sizes = new SegmentSizes(keys.live, segmentSize, replicated);

@@ -18,6 +18,7 @@ import { installSnapshot } from '../snapshot/staging.js';
 import type { Vfs } from '../vfs/vfs.js';
 import type { EntryFiles } from './entry-files.js';
 import type { IndexFile } from './index-file.js';
+import type { Following } from './types.js';
 
 interface StartComponents {
   readonly vfs: Vfs;
@@ -27,6 +28,7 @@ interface StartComponents {
   readonly indexFile: IndexFile;
   readonly keys: KeyApplier;
   readonly counter: KeyCounter | undefined;
+  readonly following: Following | undefined;
 }
 
 export interface StartOptions {
@@ -116,9 +118,9 @@ export class Start {
   }
 
   async #readManifest(): Promise<KnownLog> {
-    const { vfs, files } = this.#components;
+    const { vfs, files, following } = this.#components;
     const { directory, replicated } = this.#options;
-    if (replicated) await installSnapshot(vfs, directory);
+    if (replicated && following === undefined) await installSnapshot(vfs, directory);
     const manifest = await openFiles(vfs, directory, files);
     this.manifest = manifest;
     const reachesSegment = await reachedSegment(vfs, directory, manifest);
@@ -185,7 +187,7 @@ export class Start {
   }
 
   async #restore(ends: readonly SegmentEnd[], found: readonly Clear[]): Promise<void> {
-    const { hintFiles, indexFile, keys, counter } = this.#components;
+    const { hintFiles, indexFile, keys, counter, following } = this.#components;
     const { gaps = [], sorted = [], clears = [], storeId } = this.manifest ?? {};
     // A clear can be both in the manifest and in the log.
     for (const clear of [...clears, ...found].sort((a, b) => a.index - b.index)) {
@@ -220,8 +222,9 @@ export class Start {
     // An unfinished compaction leaves records in two files. The newest file is in use, as during
     // the job.
     const sources = [...[...runs.values()].reverse(), ...segments];
-    if (this.#options.isCautious || !(await indexFile.load(this.manifest, ends))) {
-      await restoreKeys(keys, hintFiles, sources, counter).finally(() => {
+    const { isCautious } = this.#options;
+    if (keys.hasIndex && (isCautious || !(await indexFile.load(this.manifest, ends)))) {
+      await restoreKeys(keys, hintFiles, sources, counter, following?.signal).finally(() => {
         const intact = new Set(Array.from(hintFiles.headers, ({ segment }) => segment));
         if (log.some(({ segment }) => this.#afterManifest.has(segment) && !intact.has(segment))) {
           throw NEEDS_CAUTION;

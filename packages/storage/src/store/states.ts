@@ -1,9 +1,12 @@
-import { TaskQueue } from '@dle/common/internal';
+import { readFlushMarkSync } from '../log/flush-mark.js';
 import type { RangeScans } from '../scan/range-scans.js';
 import type { Snapshot } from '../scan/types.js';
 import { closeAll } from '../shared/close-all.js';
-import { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
+import type { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
+import { settleClears } from './clear.js';
+import { FileFollower, unlessChanged } from './file-follower.js';
 import { LogTailer } from './log-tailer.js';
+import { SharedWork } from './shared-work.js';
 import { closeParts, type StoreParts } from './store-parts.js';
 
 /**
@@ -12,17 +15,18 @@ import { closeParts, type StoreParts } from './store-parts.js';
  */
 export class StoreStates {
   #current: StoreParts;
-  #tailer: LogTailer | undefined;
+  #catchUp: (() => Promise<boolean>) | undefined;
   readonly #open: () => Promise<StoreParts>;
   readonly #earlier = new Set<StoreParts>();
-  readonly #refreshes = new TaskQueue();
-  /** The refresh that has not begun yet. One that has begun may miss the latest writes. */
-  #next: Promise<void> | undefined;
+  #show: (current: StoreParts) => void = () => {};
+  readonly #refreshes = new SharedWork(async () => {
+    this.#catchUp ??= followerOf(this.#current);
+    if (!(await unlessChanged(this.#catchUp()))) await this.#reopen();
+  });
 
   /** `open` opens the store again. */
   constructor(current: StoreParts, open: () => Promise<StoreParts>) {
     this.#current = current;
-    this.#tailer = tailerOf(current);
     this.#open = open;
   }
 
@@ -31,22 +35,21 @@ export class StoreStates {
   }
 
   /**
-   * Advances to the present state of the store. Calls `show` if the store had to be reopened for
-   * that. Rejects as `open` does.
+   * Advances a read-only store to the present state. Calls `show` if the store had to be reopened
+   * for that. Rejects as `open` does.
    */
   refresh(show: (current: StoreParts) => void): Promise<void> {
-    this.#next ??= this.#refreshes.run(async () => {
-      this.#next = undefined;
-      if ((await this.#tailer?.catchUp()) !== true) await this.#reopen(show);
-    });
-    return this.#next;
+    this.#show = show;
+    return this.#refreshes.run();
   }
 
-  async #reopen(show: (current: StoreParts) => void): Promise<void> {
+  async #reopen(): Promise<void> {
     const earlier = this.#current;
+    // The earlier state may have followed in part.
+    this.#catchUp = async () => false;
     this.#current = await this.#open();
-    this.#tailer = tailerOf(this.#current);
-    show(this.#current);
+    this.#catchUp = undefined;
+    this.#show(this.#current);
     this.#earlier.add(earlier);
     earlier.catalog.whenUnheld(() => {
       // An error changes nothing, because the files were only read.
@@ -70,7 +73,18 @@ export class StoreStates {
   }
 }
 
-function tailerOf(parts: StoreParts): LogTailer | undefined {
-  const { vfs } = parts.place;
-  return parts.log.isReadOnly && vfs instanceof ReadOnlyVfs ? new LogTailer(parts, vfs) : undefined;
+/** Returns a function that applies all that was written, or says that the files have changed. */
+function followerOf(parts: StoreParts): () => Promise<boolean> {
+  const { log, keys, place } = parts;
+  const vfs = place.vfs as ReadOnlyVfs;
+  const tailer = new LogTailer(parts, vfs, () => keys.space.applyUpTo(log.entries, log.lastIndex));
+  const files = new FileFollower(parts, vfs);
+  return async () => {
+    // The flush mark is read before the log. So the log reaches at least as far.
+    const mark = readFlushMarkSync(vfs.source, place.directory);
+    return files.follow(async (names) => {
+      const hasRead = await tailer.read(names).finally(() => settleClears(parts));
+      return hasRead && (typeof mark === 'string' || tailer.reaches(mark));
+    });
+  };
 }

@@ -46,7 +46,8 @@ export interface StandaloneParts {
 
 /** Parts of a replicated store, whose log Raft writes. */
 export interface ReplicatedParts {
-  readonly sealed: SealedQueue;
+  /** Undefined in a read-only store. */
+  readonly sealed: SealedQueue | undefined;
   readonly floor: LogFloor;
   readonly entryFiles: EntryFiles;
 }
@@ -69,7 +70,7 @@ export async function openParts(
   options: LogStoreOptions,
 ): Promise<StoreParts> {
   const { readOnly = false, replicated = false } = options;
-  if (readOnly && replicated) {
+  if (readOnly && replicated && components.following === undefined) {
     throw new DleError('DLE_INVALID_ARGUMENT', 'a replicated store cannot be opened with readOnly');
   }
   checkBytes('keyCacheBytes', options.keyCacheBytes ?? 0);
@@ -77,7 +78,7 @@ export async function openParts(
     connectParts({ ...components, vfs }, { ...options, directory, isWritten });
   try {
     const { vfs } = components;
-    return await (readOnly ? openBesideWriter(vfs, directory, open) : open(vfs, false));
+    return await (readOnly ? openBesideWriter(vfs, directory, open, replicated) : open(vfs, false));
   } catch (thrown) {
     // A damaged member of a cluster is repaired from the other members.
     throw replicated ? thrown : withAdvice(thrown);
@@ -99,9 +100,11 @@ async function connectParts(
     const listed = { ...recovered, ...listSealedFiles(recovered, options) };
     const parts = { ...listed, ...(await startCompaction(listed, floor, options)) };
     await settleClears(parts);
-    const replicated = floor && (await connectReplicated(parts, floor));
+    const replicated = floor && (await connectReplicated(parts, floor, options));
     const withoutHintFile = () => {
-      const waiting = options.readOnly ? log.withoutCheckpoint : (replicated?.sealed.waiting ?? []);
+      const waiting = options.readOnly
+        ? log.withoutCheckpoint
+        : (replicated?.sealed?.waiting ?? []);
       return [...hintFiles.missing, ...waiting];
     };
     const { directory, ...place } = parts.place;
@@ -136,11 +139,20 @@ function connectStandalone(
   return { writer, dependent: new DependentWrites(writer, keys.reader), clears, backups };
 }
 
-async function connectReplicated(parts: CommonParts, floor: LogFloor): Promise<ReplicatedParts> {
+async function connectReplicated(
+  parts: CommonParts,
+  floor: LogFloor,
+  { readOnly }: LogStoreOptions,
+): Promise<ReplicatedParts> {
   const { place, log, keys, hintFiles, entryFiles, catalog, compactor, sizes } = parts;
   const { clock } = place;
   const maps = keys.native?.maps;
   entryFiles.removeUnused(parts.names);
+  if (readOnly) {
+    // This only closes them.
+    entryFiles.removeUpTo(Number.POSITIVE_INFINITY);
+    return { floor, entryFiles, sealed: undefined };
+  }
   for (const header of hintFiles.headers) entryFiles.add(header, log.entries);
   hintFiles.onBuilt.add((header) => entryFiles.add(header, log.entries));
   hintFiles.build();

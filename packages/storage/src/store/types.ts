@@ -49,6 +49,8 @@ export interface LogStoreOptions {
    * false.
    */
   readonly isOnlyCopy?: boolean | undefined;
+  /** @internal As in `LogOptions`. */
+  readonly hasReaders?: boolean | undefined;
   /**
    * Memory for the newest log entries in bytes, which replication reads. Entries that are not
    * applied yet may take eight times as much. Default 2 MiB.
@@ -109,6 +111,16 @@ export interface LogStoreComponents {
   readonly random?: Random | undefined;
   /** @internal */
   readonly counter?: KeyCounter | undefined;
+  /** @internal Set for a read-only store that follows the log of a node. */
+  readonly following?: Following | undefined;
+}
+
+/** @internal */
+export interface Following {
+  /** Without a key index, the store opens faster, and a read of one key is a range scan. */
+  readonly hasIndex: boolean;
+  /** Ends the loading of the key index. */
+  readonly signal: AbortSignal;
 }
 
 /** Options of a write. */

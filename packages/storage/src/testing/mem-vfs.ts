@@ -86,6 +86,7 @@ export class MemVfs implements Vfs {
   #end: MemEnd | undefined;
   /** Number of restarts. Files opened before the last one are invalid. */
   #life = 0;
+  #crashes = 0;
 
   constructor(components: MemVfsComponents, options: MemVfsOptions = {}) {
     this.#components = components;
@@ -155,6 +156,7 @@ export class MemVfs implements Vfs {
 
   #crash(operation: string | undefined): void {
     this.#stop('crash', operation);
+    this.#crashes++;
     const inodes = new Set(this.#names.inodes());
     this.#names.crash(this.#components.random);
     for (const inode of this.#names.inodes()) inodes.add(inode);
@@ -192,6 +194,16 @@ export class MemVfs implements Vfs {
     else this.#inode(path).replace(content);
   }
 
+  /** Replaces each file by a flushed copy. Open files keep the old content. @internal */
+  copyAll(): void {
+    for (const path of this.paths) {
+      const inode = new MemInode();
+      inode.replace(this.contentOf(path));
+      this.#names.create(path, inode);
+      this.#names.flush(dirname(path), this.#names.mark(dirname(path)));
+    }
+  }
+
   exists(path: string): boolean {
     return this.#names.get(path) !== undefined;
   }
@@ -221,8 +233,7 @@ export class MemVfs implements Vfs {
 
   async list(directory: string): Promise<string[]> {
     await this.#operation(`list ${directory}`);
-    const inside = [...this.#names.paths()].filter((path) => dirname(path) === directory);
-    return inside.map((path) => basename(path));
+    return this.#namesIn(directory);
   }
 
   openSync(path: string, _options?: { readonly readOnly?: boolean }): VfsFile {
@@ -277,6 +288,10 @@ export class MemVfs implements Vfs {
     return this.#room();
   }
 
+  bootId(): string {
+    return `boot ${this.#crashes}`;
+  }
+
   copiesOnWrite(): boolean {
     return this.#copiesOnWrite;
   }
@@ -321,6 +336,43 @@ export class MemVfs implements Vfs {
         else this.#locks.delete(directory);
       },
     };
+  }
+
+  /**
+   * Returns the disk as another process sees it that only reads. Its files stay open through
+   * `kill`, and no planned fault hits it.
+   *
+   * @internal
+   */
+  ofReader(clock: Clock): Vfs & { readonly openFiles: ReadonlySet<VfsFile> } {
+    const openFiles = new Set<VfsFile>();
+    const turn = () => endOfTurn(clock);
+    const refuse = (): never => {
+      throw failed('a change by a reader', 'EROFS');
+    };
+    const closed = (file: VfsFile) => void openFiles.delete(file);
+    const disk = { check() {}, enter() {}, due: () => false, copiesOnWrite: false };
+    const changes = ['makeDirectory', 'createSync', 'rename', 'link', 'unlink', 'unlinkSync'];
+    const refusals = [...changes, 'removeDirectory', 'lock'].map((name) => [name, refuse]);
+    return {
+      ...(Object.fromEntries(refusals) as Vfs),
+      openFiles,
+      bootId: () => this.bootId(),
+      freeBytes: () => Math.max(0, this.#room()),
+      list: (directory) => turn().then(() => this.#namesIn(directory)),
+      syncDirectory: turn,
+      openSync: (path) => {
+        const access = { ...disk, turn, closed, room: refuse, progress: refuse };
+        const file = new MemFile(path, this.#inode(path), access);
+        openFiles.add(file);
+        return file;
+      },
+    };
+  }
+
+  #namesIn(directory: string): string[] {
+    const inside = [...this.#names.paths()].filter((path) => dirname(path) === directory);
+    return inside.map((path) => basename(path));
   }
 
   #file(path: string, inode: MemInode): VfsFile {

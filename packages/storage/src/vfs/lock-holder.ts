@@ -41,7 +41,7 @@ export function thisProcess(
   const pidNamespace = namespaceOf('pid');
   return {
     pid,
-    bootId: readText('/proc/sys/kernel/random/boot_id').trim(),
+    bootId: bootId(),
     startTime: startTime(pid),
     host: pidNamespace === '' ? hostname() : `${hostname()} (${pidNamespace})`,
     hostname: hostname(),
@@ -91,6 +91,10 @@ export function isSameProcess(one: Holder, other: Holder): boolean {
 export function isFromEarlierBoot(holder: Holder, self: Required<Holder>): boolean {
   const { machine = self.machine, since = 0 } = holder;
   return machine === self.machine && since < self.since - uptime() * 1_000;
+}
+
+export function bootId(): string {
+  return readText('/proc/sys/kernel/random/boot_id').trim();
 }
 
 /** Whether the holder is running. Its pid must be valid in this namespace. */

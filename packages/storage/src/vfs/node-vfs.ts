@@ -16,6 +16,7 @@ import {
   isWithin,
   releaseDirectory,
 } from './held-directory.js';
+import { bootId } from './lock-holder.js';
 import { freeName, isDeleted, patiently, renamePatiently } from './names-in-use.js';
 import { NodeFile } from './node-file.js';
 import { lockDirectory, lockForReading } from './node-lock.js';
@@ -103,6 +104,19 @@ export class NodeVfs implements Vfs {
       if (systemCode(thrown) === 'ENOENT') return [];
       throw fromSystemError(thrown, 'list', directory);
     }
+  }
+
+  listSync(directory: string): string[] {
+    try {
+      return fs.readdirSync(this.#toRead(directory)).filter((name) => !isDeleted(name));
+    } catch (thrown) {
+      if (systemCode(thrown) === 'ENOENT') return [];
+      throw fromSystemError(thrown, 'list', directory);
+    }
+  }
+
+  bootId(): string {
+    return bootId();
   }
 
   openSync(path: string, options: { readonly readOnly?: boolean } = {}): VfsFile {

@@ -40,6 +40,11 @@ export class ReadOnlyVfs implements Vfs {
     return this.#vfs;
   }
 
+  /** The names of the files that are held open. */
+  get heldNames(): string[] {
+    return [...(this.#held?.files.keys() ?? [])];
+  }
+
   /** Shows `file` under `name` from now on, and closes it with the other held files. */
   hold(name: string, file: VfsFile): void {
     assert(this.#held !== undefined, 'no files are held');

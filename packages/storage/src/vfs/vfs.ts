@@ -36,6 +36,13 @@ export interface Vfs {
   makeDirectory(directory: string): Promise<void>;
   /** Returns the file names in `directory` in any order. Empty if it does not exist. */
   list(directory: string): Promise<string[]>;
+  /** As `list`, without a wait for the thread pool. Default: `list` is used. */
+  listSync?(directory: string): string[];
+  /**
+   * Returns a text that changes with each boot of the machine, and so with each loss of the page
+   * cache. Empty if the system has none, which is the default.
+   */
+  bootId?(): string;
   /**
    * Opens an existing file for reading, and for writing unless `readOnly` is set. It is synchronous
    * because a synchronous read may have to reopen a file.
@@ -176,5 +183,17 @@ export async function withFile<T>(
     return await work(file);
   } finally {
     await file.close();
+  }
+}
+
+/** Whether `file` still has its name. Throws `DLE_IO` if no file has it. */
+export function isAtItsPath(vfs: Vfs, file: VfsFile): boolean {
+  if (file.isAtPath?.() === true) return true;
+  const named = vfs.openSync(file.path, { readOnly: true });
+  try {
+    return named.identity() === file.identity();
+  } finally {
+    // The file was only read, so a failed close loses nothing.
+    named.close().catch(() => undefined);
   }
 }

@@ -19,7 +19,7 @@ class Reader {
   bytes = 0;
   listings = 0;
   store!: LogStore;
-  /** Delays the result of a read. */
+  /** Delays the result of a read of a hint file. */
   afterRead: (() => Promise<void>) | undefined;
 
   static async open(machine: Machine): Promise<Reader> {
@@ -36,7 +36,7 @@ class Reader {
       withMethods(file, {
         read: async (target, position) => {
           const bytes = await file.read(target, position);
-          await reader.afterRead?.();
+          if (file.path.endsWith('.directory')) await reader.afterRead?.();
           return count(bytes);
         },
         readSync: (target, position) => count(file.readSync(target, position)),
@@ -118,7 +118,10 @@ describe('a refresh', () => {
     reader.listings = 0;
     await Promise.all(Array.from({ length: 100 }, () => store.refresh()));
     expect(reader.listings).toBe(1);
-    // The first refresh has read the log when the write finishes, and has not ended yet.
+    // The first refresh has read the log when the write finishes, and still follows the compaction.
+    await writer.put('early', 'write');
+    await writer.compact();
+    reader.listings = 0;
     let late: Promise<unknown> | undefined;
     reader.afterRead = async () => {
       reader.afterRead = undefined;
@@ -129,7 +132,32 @@ describe('a refresh', () => {
     expect(store.has('late')).toBe(false);
     await late;
     expect(store.has('late')).toBe(true);
+    // A compaction takes a second listing.
     expect(reader.listings).toBe(3);
+  });
+
+  it('moves its keys after compactions, and keeps its key index', async () => {
+    const machine = new Machine();
+    await using writer = await openStore(machine, { ...MANUAL, segmentSize: 256 * 1024 });
+    await fill(writer, 0, 3_000);
+    await using store = (await Reader.open(machine)).store;
+    const { log } = store;
+    for (let round = 0; round < 3; round++) {
+      await writer.put('key 7', `round ${round}`);
+      await writer.del(`key ${100 + round}`);
+      await writer.compact();
+      await writer.put('key 8', `after ${round}`);
+      await store.refresh();
+      expect(store.log).toBe(log);
+      expect(await contentOf(store)).toEqual(await contentOf(writer));
+      expect(store.getManySync(['key 7', 'key 8', 'key 100']).map(textOf)).toEqual([
+        `round ${round}`,
+        `after ${round}`,
+        undefined,
+      ]);
+      const { keys, liveBytes } = writer.stats();
+      expect(store.stats()).toMatchObject({ keys, liveBytes });
+    }
   });
 
   it('lets go of the files that compaction has removed', async () => {
@@ -331,9 +359,13 @@ it('a reader beside a random writer always shows a state since its last call', a
       expect(values.map(textOf), `seed ${seed}`).toEqual(keys.map((key) => content.get(key)));
       return content;
     };
+    let pause: Promise<unknown> | undefined;
     const read = async (): Promise<void> => {
       while (isWriting) {
         await turns(dice.magnitude(40));
+        // Meanwhile, compaction may remove segments that the reader has never seen.
+        if (dice.chance(0.02)) pause = turns(1_000);
+        await pause;
         await check();
       }
     };
