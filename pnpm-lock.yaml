@@ -182,6 +182,9 @@ importers:
       '@better-auth/test-utils':
         specifier: 1.7.27
         version: 1.7.27(@better-auth/core@1.7.33(@better-auth/utils@0.5.3)(@better-fetch/fetch@1.3.3)(@opentelemetry/api@1.9.1)(better-call@1.4.10(zod@4.7.4))(jose@6.3.3)(kysely@0.29.10)(nanostores@1.5.5))(better-auth@1.7.33(@opentelemetry/api@1.9.1)(vitest@5.1.2))(vitest@5.1.2)
+      '@dle/harness':
+        specifier: workspace:*
+        version: link:../../packages/harness
       '@keyv/test-suite':
         specifier: 2.1.2
         version: 2.1.2(@opentelemetry/api@1.9.1)(@types/node@26.6.13)(bluebird@3.7.2)(keyv@6.3.0)(supports-color@8.1.1)(vite@8.4.6(@types/node@26.6.13)(esbuild@0.28.2)(jiti@2.7.0)(terser@5.51.4)(tsx@4.23.18)(yaml@2.9.1))

@@ -86,7 +86,7 @@ const ROWS: Record<string, readonly (readonly string[])[]> = {
     ['commands'],
     ['port'],
   ],
-  'apps/server': [['base'], ['state'], ['cluster'], ['ports'], ['node'], ['cli']],
+  'apps/server': [['base'], ['state'], ['cluster'], ['ports'], ['node', 'reader'], ['cli']],
 };
 /** The folders inside the groups of the server. Each imports only those behind it. */
 const GROUPS: Record<string, readonly string[]> = {
@@ -110,6 +110,7 @@ const GROUPS: Record<string, readonly string[]> = {
     'jobs',
     'sessions',
     'keyspace',
+    'reads',
     'time',
     'redis-values',
     'feed',

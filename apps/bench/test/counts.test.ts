@@ -1,6 +1,7 @@
 // @module-tag long
 import { readFileSync, writeFileSync } from 'node:fs';
 import { Client, json } from '@dle/client';
+import { DirectReads } from '@dle/client/internal';
 import type { Socket } from '@dle/net';
 import { DIRECTORY_ADDRESS } from '@dle/net/internal';
 import { createNode } from '@dle/server';
@@ -46,7 +47,9 @@ async function inDirectory(world: World): Promise<Calls> {
   const place = { directory: '/data', nodeFolder: '/data/node-1', role: 'application' } as const;
   const vfs = diskOf(process.components);
   const start = (won: Won<Socket>) => startHolder({ ...won, clock, random, vfs }, place);
-  const node = new DirectoryNode({ folder, clock, random, start }, place);
+  // The holder reads through its node.
+  const files = new DirectReads({ clock, open: async () => undefined }, false);
+  const node = new DirectoryNode({ folder, clock, random, start, files }, place);
   const components = { clock, random, sockets: node, local: node };
   return clientCalls(new Client(components, { endpoints: DIRECTORY_ADDRESS }), json);
 }

@@ -24,11 +24,13 @@ const PROGRAMS = {
 };
 const INNER_ENTRIES = {
   'embedded-server': 'dist/modules/embedded-server.js',
+  'embedded-reader': 'dist/modules/embedded-reader.js',
   ...SERVER_THREADS,
   'lock-watchdog': `${PACKAGES}/client/dist/cli/lock-watchdog.js`,
 };
 const LOADERS = [
   { file: 'load-server.cjs', source: 'dist/modules/load-server.cjs', entry: 'embedded-server' },
+  { file: 'load-reader.cjs', source: 'dist/modules/load-reader.cjs', entry: 'embedded-reader' },
 ];
 
 /**
@@ -41,11 +43,14 @@ const GROUPS = Object.entries({
     /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project|\/modules\/open\/names-nodes\.js/,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
   // What loads the server at its first use.
-  node: /\/modules\/(?:node|with-server)\.js/,
+  node: /\/modules\/(?:node|on-demand)\.js/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|sharing\/|background\/background-worker)/,
   sharing: /\/packages\/storage\/dist\/sharing\//,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
+  // A process that reads the files of a directory needs these parts of Raft and of the server.
+  'raft-entries': /\/packages\/raft\/dist\/(?:log\/log-batch|log\/configuration-codec)\.js/,
   raft: /\/packages\/raft\/dist\//,
+  reader: /\/apps\/server\/dist\/reader\//,
   // What the thread for busy heartbeats loads must not bring the whole server with it.
   beats:
     /\/apps\/server\/dist\/(?:cluster\/peers\/busy-heartbeats\/(?:thread-requests|message-port)|base\/shared\/busy)\.js/,

@@ -4,7 +4,7 @@
  */
 import type { NodeStatus } from '@dle/protocol';
 import type { NodeComponents, NodeOptions, DleNode as ServerNode } from '@dle/server';
-import { withServer } from './with-server.js';
+import { withServer } from './on-demand.js';
 
 let wrap: (node: ServerNode) => DleNode;
 

@@ -45,9 +45,9 @@ async function expectToLoad(words: readonly string[], parts: string[], kilobytes
 }
 
 it.each([
-  ['@dle/dle', ['client', 'storage'], 1_470],
+  ['@dle/dle', ['client', 'storage'], 1_500],
   ['@dle/dle/client', ['client'], 770],
-  ['@dle/dle/storage', ['storage'], 850],
+  ['@dle/dle/storage', ['storage'], 870],
   ['@dle/dle/raft', ['client', 'raft', 'storage'], 1_700],
 ])('%s loads only %j', (entry, parts, kilobytes) =>
   expectToLoad(script(`import '${entry}'`), parts, kilobytes),
@@ -65,7 +65,7 @@ it('only dle/level imports abstract-level, and it loads no client', async () => 
 });
 
 it('require loads no more than import', () =>
-  expectToLoad(['--eval', "require('@dle/dle')"], ['client', 'storage'], 1_470));
+  expectToLoad(['--eval', "require('@dle/dle')"], ['client', 'storage'], 1_500));
 
 it('dle get loads neither the store, the server nor the layout of the help', async () => {
   await using started = await createNode({ port: 0, dataDir: newFolder() });

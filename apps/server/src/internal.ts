@@ -19,5 +19,5 @@ export {
 } from './cluster/backup/write-backup.js';
 export { startHolder } from './node/holder.js';
 export type { RelayedAnswer, RelayedRequest } from './ports/http/directory-console.js';
-export { Tally } from './state/records/key-counts.js';
 export { firstConfiguration } from './state/records/membership.js';
+export { Tally } from './state/records/tally.js';

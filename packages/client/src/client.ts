@@ -126,6 +126,8 @@ export interface ClientComponents {
   readonly sockets?: Sockets | undefined;
   /** Set by `open`. @internal */
   readonly local?: LocalNode | undefined;
+  /** @internal Whether the client refuses all writes. */
+  readonly isReadOnly?: boolean | undefined;
 }
 
 /**
@@ -174,7 +176,8 @@ export class Client implements AsyncDisposable {
     const { clock = systemClock, random = systemRandom, logger = own ?? silentLogger } = given;
     const { sockets = tls === undefined ? idleSockets : new TlsSockets(tls) } = given;
     const warn = warningsTo(own);
-    const shared = { clock, random, logger, warn, sockets, token, local: given.local };
+    const { local, isReadOnly } = given;
+    const shared = { clock, random, logger, warn, sockets, token, local, isReadOnly };
     const states = new StateEvents({ clock, warn });
     if (own !== undefined) states.on('state', (state) => logState(own, state));
     const components = openTransport({ ...shared, states, keepAlive: new KeepAlive() }, endpoints);
@@ -851,7 +854,15 @@ export async function connect(to: Endpoints | ClientOptions, misplaced?: unknown
     const message = 'connect takes one argument: write connect({ endpoints, ...options })';
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  const client = new Client(to as ClientOptions);
+  return connectWith({}, clientOptionsOf(to));
+}
+
+/** As `connect`. */
+export async function connectWith(
+  components: ClientComponents,
+  options: ClientOptions,
+): Promise<Client> {
+  const client = new Client(components, options);
   try {
     await client.status();
     return client;

@@ -6,7 +6,7 @@ import { keyOf } from './base/bytes.js';
 import type { ReadOptions } from './base/client-options.js';
 import { inThisContext } from './base/context.js';
 import type { Fields, Guarded } from './base/guards.js';
-import { mapped } from './base/one-by-one.js';
+import { OneByOne } from './base/one-by-one.js';
 import { quietly } from './base/quiet-end.js';
 import type { SpaceChange } from './base/space-change.js';
 import type { Written } from './base/written.js';
@@ -136,7 +136,7 @@ export class Space<Value> {
     range: SpaceRange = {},
     options?: RangeOptions,
   ): AsyncGenerator<SpaceKeyEntry<Value | undefined>, void, undefined> {
-    return mapped(
+    return OneByOne.mapped(
       this.#client.range(this.#conversion.rangeOf(range, 'range'), options),
       (entry) => {
         const key = this.#records.relative(entry.key);
@@ -161,7 +161,7 @@ export class Space<Value> {
     const report = onError && inThisContext(onError);
     const plain = { after, initial, until, ...(signal !== undefined && { signal }) };
     const events = this.#client.watch(this.#conversion.rangeOf(range, 'watch'), plain);
-    return mapped(events, (event) => this.#eventOf(event, report));
+    return OneByOne.mapped(events, (event) => this.#eventOf(event, report));
   }
 
   /** Resolves with a `Live` map of this namespace. */

@@ -52,21 +52,23 @@ async function buildAtomically(commit: string, folder: string): Promise<void> {
 async function checkOut(commit: string, folder: string): Promise<void> {
   const archive = join(folder, 'sources.tar');
   const shared = ['tsconfig.base.json', 'pnpm-lock.yaml', 'scripts'];
-  const paths = [...shared, 'apps/server', 'packages', ':(exclude)*/test/*'];
+  const paths = [...shared, 'apps', 'packages', ':(exclude)apps/bench', ':(exclude)*/test/*'];
   await run(CHECKOUT, 'git', 'archive', '--output', archive, commit, '--', ...paths);
   await run(folder, 'tar', 'xf', archive);
   await rm(archive);
 }
 
-/** Builds the server, the packages that it needs with their web pages, and the native addon. */
+/** Builds the apps, the packages that they need with their web pages, and the native addon. */
 async function build(folder: string): Promise<void> {
   const links = join(folder, 'node_modules/@dle');
   await mkdir(links, { recursive: true });
-  for (const name of await readdir(join(folder, 'packages'))) {
-    await symlink(join('../../packages', name), join(links, name));
+  for (const group of ['packages', 'apps']) {
+    for (const name of await readdir(join(folder, group))) {
+      await symlink(join('../..', group, name), join(links, name));
+    }
   }
-  const tsc = join(CHECKOUT, 'node_modules/.bin/tsc');
-  await run(folder, tsc, '--build', '--noCheck', 'apps/server');
+  const apps = (await readdir(join(folder, 'apps'))).map((name) => `apps/${name}`);
+  await run(folder, join(CHECKOUT, 'node_modules/.bin/tsc'), '--build', '--noCheck', ...apps);
   for (const name of ['playground', 'console']) {
     const page = join(folder, 'packages', name);
     if (existsSync(page)) await run(page, join(CHECKOUT, 'node_modules/.bin/vite'), 'build');

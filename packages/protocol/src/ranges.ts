@@ -83,7 +83,7 @@ const PIECE_BYTES: number = 16 * 1024;
 
 export function rangeRequest(request: Omit<RangeRequest, 'op'>): Envelope {
   const { range, cursor, ...options } = request;
-  const writer = new ByteWriter();
+  const writer = new ByteWriter(5 + range.gte.length + (range.lt?.length ?? 0));
   if (cursor === undefined) writeBounds(writer, range);
   return { control: { op: 'range', cursor, ...options }, raw: [writer.finish()] };
 }

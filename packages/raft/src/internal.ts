@@ -7,7 +7,7 @@ export {
   decodeConfiguration,
   encodeBaseState,
 } from './log/configuration-codec.js';
-export { CONFIGURATION_KEY } from './log/log-batch.js';
+export { CONFIGURATION_KEY, LogBatch } from './log/log-batch.js';
 export { endOfLog, type LogEnd } from './log/log-end.js';
 export type { Runtime } from './member/options.js';
 export { startMember } from './member/raft-member.js';

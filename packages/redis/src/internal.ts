@@ -3,12 +3,12 @@ export type { Backend, Cover, CoveredPops, DatabaseSize, Receipt, TopicKind } fr
 export { Page as CollectionPage } from './collections/page.js';
 export type { ReadAhead, Subtree } from './collections/pages.js';
 export { copyReadable, isWhole } from './collections/salvage.js';
+export { summaryOf } from './collections/summary.js';
 export { keysOf } from './commands/command-keys.js';
 export { giveBackOf, isPop, mayCover } from './commands/give-back.js';
 export { matchesGlob } from './commands/glob.js';
 export { isListing, type KeyListing, listingOf } from './commands/key-listing.js';
 export { isFlush } from './commands/keys.js';
-export { memoryUsageOf } from './commands/memory.js';
 export { readInSlices } from './commands/read-in-slices.js';
 export { Removals } from './commands/removals.js';
 export {
@@ -45,6 +45,7 @@ export { Input, type Reading } from './rdb/input.js';
 export { int64Text, lengthText, stringText } from './rdb/output.js';
 export { encodingOf, type Visitor } from './rdb/read-value.js';
 export { preloadLua } from './scripts/engine.js';
+export { storedSize } from './stored-size.js';
 export type { Ranges } from './strings/content.js';
 export { decodeHead, encodeHead, type StringHead } from './strings/head.js';
 export { Page as StringPage } from './strings/page.js';

@@ -1,6 +1,6 @@
 import type { Client } from '@dle/client';
 import { checkOptions, DleError, type OptionNames } from '@dle/common';
-import { withServer } from '../with-server.js';
+import { withServer } from '../on-demand.js';
 
 /** Options of `backup`. */
 export interface BackupFileOptions {

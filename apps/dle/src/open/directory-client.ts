@@ -14,10 +14,15 @@ export function directoryOptions(options: Omit<ClientOptions, 'endpoints'>): Cli
   return all;
 }
 
-/** Returns a client that has reached `node`, which it starts unless it runs, and closes. */
+/**
+ * Returns a client that has reached `node`, which it starts unless it runs, and closes. A read-only
+ * client has opened the files instead.
+ */
 export async function clientOf(node: ThreadNode, options: ClientOptions): Promise<Client> {
-  const client = new Client({ sockets: node, local: node }, options);
+  const { isReadOnly } = node.files;
+  const client = new Client({ sockets: node, local: node, isReadOnly }, options);
   try {
+    if (isReadOnly) return await node.files.open().then(() => client);
     await node.open();
     const { members } = await client.status();
     refuseCluster(

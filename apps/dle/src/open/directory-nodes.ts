@@ -1,17 +1,18 @@
-import { realpath, writeFile } from 'node:fs/promises';
+import { access, constants, realpath, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { DirectReads, type DirectReadsComponents } from '@dle/client/internal';
 import { DleError, type Logger, systemClock, systemRandom } from '@dle/common';
 import type { Socket } from '@dle/net';
 import { withDirectIo } from '@dle/net/internal';
 import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 import { DirectoryNode, SystemFolder, type Won } from '@dle/storage/internal/sharing';
-import { withServer } from '../with-server.js';
+import { withReader, withServer } from '../on-demand.js';
 
 export const GITIGNORE = '.gitignore';
 /** It names only the files of dle, because the directory may have others. */
 const IGNORED = `# The files of a dle database.\n/node-*/\n/${GITIGNORE}\n`;
 
-export type ThreadNode = DirectoryNode<Socket>;
+export type ThreadNode = DirectoryNode<Socket, DirectReads>;
 
 /**
  * The clients of a thread share one node, so a client that a reloaded module has forgotten holds no
@@ -31,11 +32,13 @@ export function isNodeFolder(name: string): boolean {
  */
 export async function nodeOf(
   directory: string,
-  role: 'application' | 'command',
+  use: 'application' | 'command' | 'readOnly',
   logger: Logger | undefined,
 ): Promise<ThreadNode> {
-  const nodeFolder = await prepare(directory);
-  const key = `${role} ${nodeFolder}`;
+  const isReadOnly = use === 'readOnly';
+  const role = isReadOnly ? 'command' : use;
+  const nodeFolder = await prepare(directory, isReadOnly);
+  const key = `${use} ${nodeFolder}`;
   const known = nodes.get(key);
   if (known?.addClient() === true) return known;
   const components = { clock: systemClock, random: systemRandom };
@@ -44,17 +47,23 @@ export async function nodeOf(
     withServer((server) =>
       server.startHolder({ ...components, ...won, logger }, { directory, nodeFolder }),
     );
-  const node = new DirectoryNode({ ...components, folder, start }, { directory, role });
+  const open: DirectReadsComponents['open'] = (events) =>
+    withReader((reader) =>
+      reader.openFiles({ ...components, ...events }, { directory, nodeFolder, isReadOnly }),
+    );
+  const files = new DirectReads({ ...components, open }, isReadOnly);
+  const node = new DirectoryNode({ ...components, folder, start, files }, { directory, role });
   nodes.set(key, node);
   node.closing.addEventListener('abort', () => nodes.get(key) === node && nodes.delete(key));
   return node;
 }
 
 /**
- * Creates what is missing. Returns the path of the node's folder without links, which may be
- * deleted while the process runs, as those in an old release of an application are.
+ * Creates what is missing, unless `isReadOnly`. Returns the path of the node's folder without
+ * links, which may be deleted while the process runs, as those in an old release of an application
+ * are.
  */
-async function prepare(directory: string): Promise<string> {
+async function prepare(directory: string, isReadOnly: boolean): Promise<string> {
   await refuseOtherDatabase(directory, 'node');
   const names = await new NodeVfs().list(directory).catch((): string[] => []);
   const [name = 'node-1', other] = names.filter(isNodeFolder);
@@ -64,10 +73,23 @@ async function prepare(directory: string): Promise<string> {
       "'dle://127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003'";
     throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
-  await SystemFolder.make(join(directory, name));
-  if (!names.includes(GITIGNORE)) {
-    // The database works without it, as it must on a full disk.
-    await writeFile(join(directory, GITIGNORE), IGNORED, { flag: 'wx' }).catch(() => {});
+  if (!isReadOnly) await create(directory, name, names);
+  else if (!names.includes(name)) {
+    const message = `${directory} has no database, and readOnly creates none: check the path`;
+    throw new DleError('DLE_INVALID_ARGUMENT', message);
   }
   return join(await realpath(directory).catch(() => directory), name);
+}
+
+async function create(directory: string, name: string, names: readonly string[]): Promise<void> {
+  // The socket of a holder would take writes, because a read-only mount does not apply to sockets.
+  await access(join(directory, names.includes(name) ? name : ''), constants.W_OK).catch((cause) => {
+    if (cause.code !== 'EROFS') return;
+    const message = `${directory} is on a read-only file system: open it with { readOnly: true }`;
+    throw new DleError('DLE_READ_ONLY', message, { cause });
+  });
+  await SystemFolder.make(join(directory, name));
+  if (names.includes(GITIGNORE)) return;
+  // The database works without it, as it must on a full disk.
+  await writeFile(join(directory, GITIGNORE), IGNORED, { flag: 'wx' }).catch(() => {});
 }

@@ -10,9 +10,16 @@ import type { OpenOptions } from './open.js';
 const nodes = new Set<ThreadNode>();
 
 /** As `open`, for a command. */
-export async function openExisting(directory: string, options: OpenOptions): Promise<Client> {
+export async function openExisting(
+  directory: string,
+  { readOnly, ...options }: OpenOptions,
+): Promise<Client> {
   const all = directoryOptions(options);
-  return clientOf(await nodeOfCommand(directory), all);
+  const isRead = readOnly === true && (await hasDatabase(directory));
+  return clientOf(
+    await (isRead ? nodeOf(directory, 'readOnly', undefined) : nodeOfCommand(directory)),
+    all,
+  );
 }
 
 /**
@@ -20,7 +27,7 @@ export async function openExisting(directory: string, options: OpenOptions): Pro
  * directory gets a new database.
  */
 export async function nodeOfCommand(directory: string): Promise<ThreadNode> {
-  await requireDatabase(directory);
+  await hasDatabase(directory);
   const node = await nodeOf(directory, 'command', undefined);
   if (nodes.size === 0) process.once('SIGTSTP', letGoAndStop);
   nodes.add(node);
@@ -30,11 +37,15 @@ export async function nodeOfCommand(directory: string): Promise<ThreadNode> {
   return node;
 }
 
-/** A mistyped path in a command must not look like a database without keys. */
-async function requireDatabase(directory: string): Promise<void> {
+/**
+ * Returns false for an empty directory. Throws for any other without a database, because a mistyped
+ * path in a command must not look like a database without keys.
+ */
+async function hasDatabase(directory: string): Promise<boolean> {
   await refuseOtherDatabase(directory, 'node');
   const names = existsSync(directory) ? await new NodeVfs().list(directory) : undefined;
-  if (names?.every((name) => name === GITIGNORE) || names?.some(isNodeFolder)) return;
+  if (names?.some(isNodeFolder)) return true;
+  if (names?.every((name) => name === GITIGNORE)) return false;
   const advice = 'check the path, or name an empty directory for a new one';
   throw new DleError('DLE_INVALID_ARGUMENT', `${directory} has no database: ${advice}`);
 }

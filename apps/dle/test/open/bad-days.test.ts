@@ -156,7 +156,7 @@ it('a program that exits leaves a directory that can be copied, and that git ign
 it('a command that its holder waits for synchronously says so', async () => {
   const directory = newDirectory();
   await opened(directory);
-  const words = [DLE, 'get', 'key', '--timeout', '200ms', '--endpoints', directory];
+  const words = [DLE, 'del', 'key', '--timeout', '200ms', '--endpoints', directory];
   expect(() => execFileSync(process.execPath, words, { stdio: 'pipe' })).toThrow(
     /the parent of this process, which holds .* or wait synchronously/,
   );
@@ -174,7 +174,7 @@ it('a command does not keep the directory after Ctrl-Z', async () => {
   expect(`${await once(command.stdout, 'data')}`).toContain('later');
 });
 
-it('a command serves an application until its dump is whole', async () => {
+it('a command leaves the directory to an application during its dump', async () => {
   const directory = newDirectory();
   const first = await open(directory);
   await Promise.all(Array.from({ length: 60 }, (_, n) => first.put(`${n}`, 'v'.repeat(100_000))));
@@ -182,6 +182,6 @@ it('a command serves an application until its dump is whole', async () => {
   const command = startCommand(directory, 'dump');
   await once(command.stdout, 'readable');
   await (await opened(directory)).get('0');
-  expect(holderOf(directory)).toBe(command.pid);
+  expect(holderOf(directory)).toBe(process.pid);
   expect((await text(command.stdout)).trim().split('\n')).toHaveLength(60);
 });

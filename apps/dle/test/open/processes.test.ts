@@ -202,7 +202,7 @@ it('while the holder is stopped, calls say who holds the directory, and no lock 
   holder.child.kill('SIGSTOP');
   const named = { message: expect.stringContaining(`process ${holder.child.pid} on `) };
   await Promise.all([
-    expect(db.get('key', { timeoutMs: 8_000 })).rejects.toMatchObject(named),
+    expect(db.status(undefined, { timeoutMs: 8_000 })).rejects.toMatchObject(named),
     expect(opened(directory, { requestTimeoutMs: 1_000 })).rejects.toMatchObject(named),
   ]);
   expect(holderOf(directory)).toBe(holder.child.pid);

@@ -27,6 +27,13 @@ export function holderOf(directory: string): number {
   return JSON.parse(readFileSync(join(directory, 'node-1', 'lock'), 'utf8')).pid;
 }
 
+/** Runs each line of its input, and prints the result. */
+export const OBEY = `for await (const line of (await import('node:readline')).createInterface(process.stdin))
+  console.log(JSON.stringify(await eval(line)));`;
+
+/** `PACKAGE` is the URL of another release. */
+type Variables = Readonly<Record<string, string>>;
+
 /** A process that has `db` for a place, and runs a piece of JavaScript. */
 export class Program {
   readonly child: ChildProcess;
@@ -39,7 +46,7 @@ export class Program {
   static async start(
     place: string,
     code = 'stay()',
-    env = {},
+    env: Variables = {},
     wrapper: string[] = [],
   ): Promise<Program> {
     const program = new Program(place, code, env, wrapper);
@@ -48,8 +55,8 @@ export class Program {
   }
 
   /** `wrapper`: the words of a command that runs Node. */
-  constructor(place: string, code: string, env = {}, wrapper: string[] = []) {
-    const script = `import { json, open } from '${PACKAGE}';
+  constructor(place: string, code: string, env: Variables = {}, wrapper: string[] = []) {
+    const script = `import { json, open } from '${env.PACKAGE ?? PACKAGE}';
       import { setTimeout as sleep } from 'node:timers/promises';
       const place = ${JSON.stringify(place)};
       const stay = () => setInterval(() => {}, 1000);
@@ -81,8 +88,28 @@ export class Program {
     }
   }
 
+  /** For a program that answers each line of its input with a line of JSON. */
+  asker(): (line: string) => Promise<unknown> {
+    const answers = createInterface(this.child.stdout!)[Symbol.asyncIterator]();
+    return async (line) => {
+      this.child.stdin!.write(`${line}\n`);
+      const { value, done } = await answers.next();
+      if (done) throw new Error(`the program has ended: ${this.errors}`);
+      return value === 'undefined' ? undefined : JSON.parse(value);
+    };
+  }
+
   async kill(): Promise<void> {
     this.child.kill('SIGKILL');
     await this.ended;
+  }
+}
+
+export async function whileStopped(program: Program, work: () => Promise<void>): Promise<void> {
+  program.child.kill('SIGSTOP');
+  try {
+    await work();
+  } finally {
+    program.child.kill('SIGCONT');
   }
 }

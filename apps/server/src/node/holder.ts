@@ -10,6 +10,7 @@ import type { Won } from '@dle/storage/internal/sharing';
 import { readIdentity } from '../cluster/data/identity.js';
 import { DirectoryPort } from './directory-port.js';
 import { createNode, type DleNode } from './node.js';
+import type { NodeOptions } from './options.js';
 
 /** How long a holder that leaves lets others finish their ranges, in milliseconds. */
 const FINISH_RANGES_MS = 5_000;
@@ -34,6 +35,8 @@ interface HolderOptions {
   /** The path that the user has given, for messages. */
   readonly directory: string;
   readonly nodeFolder: string;
+  /** Small sizes let a simulation reach compaction. */
+  readonly sizes?: Pick<NodeOptions, 'segmentSize' | 'logRetentionBytes'>;
 }
 
 /**
@@ -43,7 +46,7 @@ interface HolderOptions {
  */
 export async function startHolder(
   components: HolderComponents,
-  { directory, nodeFolder }: HolderOptions,
+  { directory, nodeFolder, sizes }: HolderOptions,
 ): Promise<Holder> {
   const { clock, random, logger = silentLogger, vfs } = components;
   const port = new DirectoryPort(components);
@@ -51,7 +54,7 @@ export async function startHolder(
   refuseCluster(directory, identity?.addresses ?? []);
   const id = Number(basename(nodeFolder).slice('node-'.length));
   const node = await createNode(
-    { id, dataDir: dirname(nodeFolder), advertise: DIRECTORY_ADDRESS },
+    { id, dataDir: dirname(nodeFolder), advertise: DIRECTORY_ADDRESS, ...sizes },
     { clock, random, logger, vfs, sockets: port, directoryPort: port },
   );
   await untilLeading(clock, node, directory);

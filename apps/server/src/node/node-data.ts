@@ -56,7 +56,7 @@ export function openData(
       id,
       directory,
       lost,
-      store: { ...tuning?.store, segmentSize },
+      store: { ...tuning?.store, segmentSize, hasReaders: components.directoryPort !== undefined },
       compresses: (floor) =>
         compression && mayCompress(floor, roster.clusterVersion(life.parts.member?.commit ?? 0)),
       isRetentionFixed: logRetentionBytes !== undefined,

@@ -4,7 +4,8 @@ import { type KeyEntry, type RangeRequest, readRangeEntries } from '@dle/protoco
 import { LogStore } from '@dle/storage';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
-import { pagedRangeOf } from '../../src/ports/api/range-requests.js';
+import { queryOf } from '../../src/state/reads/range-requests.js';
+import { Tally } from '../../src/state/records/tally.js';
 import { RangeCursors, type UndoablePage } from '../../src/state/replica/range-cursors.js';
 
 let directory: string;
@@ -44,16 +45,16 @@ const DUMP: RangeRequest = {
   level: 'stale',
 };
 
-function dump(maxBytes: number, caller = connected): Promise<UndoablePage> {
-  return cursors.first(pagedRangeOf(DUMP), maxBytes, caller);
+async function dump(maxBytes: number, caller = connected): Promise<UndoablePage> {
+  return cursors.first(queryOf(DUMP, new Tally()), maxBytes, caller);
 }
 
-function range(query: Partial<RangeRequest>, maxBytes = 100): Promise<UndoablePage> {
+async function range(query: Partial<RangeRequest>, maxBytes = 100): Promise<UndoablePage> {
   const request: RangeRequest = { ...DUMP, ...query, op: 'range' };
-  return cursors.first(pagedRangeOf(request), maxBytes, connected);
+  return cursors.first(queryOf(request, new Tally()), maxBytes, connected);
 }
 
-function entriesOf({ index, entries }: UndoablePage): KeyEntry[] {
+function entriesOf({ read: { index, entries } }: UndoablePage): KeyEntry[] {
   return readRangeEntries({ index, entries: concatBytes(entries) });
 }
 
@@ -81,7 +82,7 @@ it('fills pages up to the requested size, or with one larger record, and skips n
   let page = await dump(maxBytes);
   for (;;) {
     const found = entriesOf(page);
-    expect(concatBytes(page.entries).length <= maxBytes || found.length === 1).toBe(true);
+    expect(concatBytes(page.read.entries).length <= maxBytes || found.length === 1).toBe(true);
     for (const { key, value } of found) seen.push([String(key), value!.length]);
     if (page.cursor === undefined) break;
     page = await cursors.next(page.cursor, maxBytes, connected);
@@ -167,7 +168,7 @@ it('returns a page again if it could not be sent, even the last one', async () =
   const page = await cursors.next(cursor!, 100, connected);
   page.undo();
   let again = await cursors.next(cursor!, 100, connected);
-  expect(again).toMatchObject({ cursor: page.cursor, entries: page.entries });
+  expect(again).toMatchObject({ cursor: page.cursor, read: page.read });
   while (again.cursor !== undefined) {
     const before = again.cursor;
     (await cursors.next(before, 100, connected)).undo();
@@ -220,7 +221,7 @@ describe('a range', () => {
     for (const key of ['a', 'b', 'c']) await store.put(key, 'x');
     expect((await range({ limit: 2 }, 32)).cursor).toBe(undefined);
     expect((await range({}, 48)).cursor).toBe(undefined);
-    expect(await range({ limit: 0 })).toMatchObject({ entries: [] });
+    expect(await range({ limit: 0 })).toMatchObject({ read: { entries: [] } });
   });
 
   it('skips the keys of the cluster itself and continues after them', async () => {

@@ -6,9 +6,10 @@ import { RecordKind, readersOf } from '@dle/storage/internal';
 import { onVirtualTime } from '@dle/virtual/testing';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { KeyCounts, Tally } from '../../src/state/records/key-counts.js';
+import { KeyCounts } from '../../src/state/records/key-counts.js';
 import { readEvents } from '../../src/state/records/key-events.js';
 import { EVENTS_KEY, isSystemKey, TIME_LIMIT_KEY } from '../../src/state/records/system-keys.js';
+import { Tally } from '../../src/state/records/tally.js';
 import { ANONYMOUS } from '../support/anonymous-caller.js';
 import { del, put, revisionIs, ScriptedNode } from './support/scripted-node.js';
 

@@ -4,7 +4,7 @@ import { onVirtualTime, world } from '@dle/virtual/testing';
 import { beforeEach, expect, it } from 'vitest';
 import { createStore } from '../../src/cluster/backup/restore.js';
 import { withSurvivingState } from '../../src/cluster/backup/surviving-log.js';
-import { Tally } from '../../src/state/records/key-counts.js';
+import { Tally } from '../../src/state/records/tally.js';
 import { endpointOf, VirtualCluster } from '../support/virtual-cluster.js';
 
 onVirtualTime();

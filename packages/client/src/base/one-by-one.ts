@@ -3,106 +3,143 @@ export interface Chunk<Item> {
   next(): Item | undefined;
 }
 
-type Items<Item> = AsyncGenerator<Item, void, undefined>;
-
-/** Returns the next item of a `oneByOne` if it is there without waiting. */
-const READY: unique symbol = Symbol('ready');
-
-interface Ready<Item> {
-  [READY]?: () => Item | undefined;
+/** Gives its items in order, and `undefined` at the end. It returns a promise only if it has to wait. */
+export interface Source<Item> {
+  take(): Item | undefined | Promise<Item | undefined>;
+  /** Called once when no more items are wanted, also after the end or an error. */
+  close(): unknown;
 }
 
-interface Position<Item> {
-  /** The chunk whose items are being returned. */
-  chunk: Chunk<Item> | undefined;
-}
+type Step<Item> = IteratorResult<Item, void>;
 
-/**
- * Returns the items of all chunks. Only the first item of a chunk passes through the generator,
- * because a `yield` takes longer than all other work for an entry of a range.
- */
-export function oneByOne<Item>(chunks: Items<Chunk<Item>>): Items<Item> {
-  const position: Position<Item> = { chunk: undefined };
-  const items: Items<Item> & Ready<Item> = itemsOf(chunks, position);
-  const { next, return: end, throw: fail } = items;
-  /** The number of `next` calls that wait for the generator. Later calls must not overtake them. */
-  let waiting = 0;
-  const settled = (): void => void waiting--;
-  const inOrder = <Result>(result: Promise<Result>): Promise<Result> => {
-    waiting++;
-    return result.finally(settled);
+/** Returns the source of what an async generator yields. */
+export function sourceOf<Item>(items: AsyncGenerator<Item, void, undefined>): Source<Item> {
+  return {
+    take: () => items.next().then(({ value }) => value as Item | undefined),
+    close: () => items.return(),
   };
-  items.return = (value) => inOrder(end.call(items, value));
-  items.throw = (error) => inOrder(fail.call(items, error));
-  const ready = (): Item | undefined => (waiting === 0 ? position.chunk?.next() : undefined);
-  items[READY] = ready;
-  items.next = () => {
-    try {
-      const value = ready();
-      if (value !== undefined) return Promise.resolve({ value, done: false });
-    } catch (thrown) {
-      return items.throw(thrown);
-    }
-    return inOrder(next.call(items));
-  };
-  return items;
 }
 
-async function* itemsOf<Item>(chunks: Items<Chunk<Item>>, position: Position<Item>): Items<Item> {
-  for await (const chunk of chunks) {
-    position.chunk = chunk;
-    try {
-      for (let item = chunk.next(); item !== undefined; item = chunk.next()) yield item;
-    } finally {
-      position.chunk = undefined;
-    }
+/** The reverse of `sourceOf`. */
+export async function* itemsOf<Item>(source: Source<Item>): AsyncGenerator<Item, void, undefined> {
+  try {
+    for (let item = await source.take(); item !== undefined; item = await source.take()) yield item;
+  } finally {
+    await source.close();
   }
 }
 
 /**
- * Applies `map` to each item. Ends the source at once if the caller leaves the loop or `map`
- * throws.
+ * Returns the items of all chunks, as an async generator would. That would take longer for each
+ * `yield` than all other work for an entry of a range.
  */
-export function mapped<From, To>(
-  source: Items<From> & Ready<From>,
-  map: (item: From) => To | Promise<To>,
-): AsyncGenerator<To, void, undefined> {
-  const fail = async (thrown: unknown): Promise<never> => {
-    await source.return();
+export class OneByOne<Item> implements AsyncGenerator<Item, void, undefined> {
+  /** Undefined at the end. */
+  #chunks: Source<Chunk<unknown>> | undefined;
+  #chunk: Chunk<unknown> | undefined;
+  #map: ((item: never) => unknown) | undefined;
+  /** The last call that had to wait, until it has ended. Later calls must not overtake it. */
+  #waiting: Promise<unknown> | undefined;
+
+  constructor(chunks: Source<Chunk<Item>>) {
+    this.#chunks = chunks;
+  }
+
+  /** Applies `map` to each item of `items`, which must be unused. An error of `map` ends them. */
+  static mapped<From, To>(
+    items: AsyncGenerator<From, void, undefined>,
+    map: (item: From) => To | Promise<To>,
+  ): AsyncGenerator<To, void, undefined> {
+    const isPlain = items instanceof OneByOne && items.#map === undefined;
+    const own = isPlain ? items : new OneByOne(chunksOf(items));
+    own.#map = map;
+    return own as OneByOne<To>;
+  }
+
+  next(): Promise<Step<Item>> {
+    return this.#inOrder(this.#step);
+  }
+
+  return(): Promise<Step<Item>> {
+    return this.#inOrder(() => this.#end());
+  }
+
+  throw(error: unknown): Promise<Step<Item>> {
+    return this.#inOrder(() => this.#fail(error));
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  #inOrder(call: () => Step<Item> | Promise<Step<Item>>): Promise<Step<Item>> {
+    const step = this.#waiting === undefined ? call() : this.#waiting.then(call, call);
+    if (!(step instanceof Promise)) return Promise.resolve(step);
+    const ended = (): void => {
+      if (this.#waiting === step) this.#waiting = undefined;
+    };
+    this.#waiting = step;
+    step.then(ended, ended);
+    return step;
+  }
+
+  readonly #step = (): Step<Item> | Promise<Step<Item>> => {
+    try {
+      for (;;) {
+        const item = this.#chunk?.next();
+        if (item !== undefined) {
+          const value = this.#map === undefined ? item : this.#map(item as never);
+          if (!(value instanceof Promise)) return { done: false, value: value as Item };
+          return value.then(stepOf<Item>, (thrown) => this.#fail(thrown));
+        }
+        const chunk = this.#chunks?.take();
+        if (chunk instanceof Promise) {
+          return chunk.then(
+            (next) => this.#goOn(next),
+            (thrown) => this.#fail(thrown),
+          );
+        }
+        if (chunk === undefined) return this.#end();
+        this.#chunk = chunk;
+      }
+    } catch (thrown) {
+      return this.#fail(thrown);
+    }
+  };
+
+  #goOn(chunk: Chunk<unknown> | undefined): Step<Item> | Promise<Step<Item>> {
+    this.#chunk = chunk;
+    return chunk === undefined ? this.#end() : this.#step();
+  }
+
+  #end(): Step<Item> | Promise<Step<Item>> {
+    const closing = this.#chunks?.close();
+    this.#chunks = undefined;
+    this.#chunk = undefined;
+    const end = { done: true, value: undefined } as const;
+    return closing instanceof Promise ? closing.then(() => end) : end;
+  }
+
+  async #fail(thrown: unknown): Promise<never> {
+    await this.#end();
     throw thrown;
+  }
+}
+
+function stepOf<Item>(value: Item): Step<Item> {
+  return { done: false, value };
+}
+
+/** Makes each item a chunk. */
+function chunksOf<Item>(items: AsyncGenerator<Item, void, undefined>): Source<Chunk<Item>> {
+  const take = async (): Promise<Chunk<Item> | undefined> => {
+    const { done, value } = await items.next();
+    const left = [value as Item];
+    return done ? undefined : { next: () => left.pop() };
   };
-  const step = async (
-    result: Promise<IteratorResult<From, void>>,
-  ): Promise<IteratorResult<To, void>> => {
-    const { done, value } = await result;
-    if (done === true) return { done, value: undefined };
-    try {
-      const item = map(value as From);
-      return { done: false, value: item instanceof Promise ? await item : item };
-    } catch (thrown) {
-      return fail(thrown);
-    }
-  };
-  const next = (): Promise<IteratorResult<To, void>> => {
-    try {
-      const ready = source[READY]?.();
-      if (ready === undefined) return step(source.next());
-      const item = map(ready);
-      if (!(item instanceof Promise)) return Promise.resolve({ done: false, value: item });
-      return item.then((value) => ({ done: false, value }), fail);
-    } catch (thrown) {
-      return fail(thrown);
-    }
-  };
-  return {
-    next,
-    return: () => step(source.return()),
-    throw: (error: unknown) => step(source.throw(error)),
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-    async [Symbol.asyncDispose]() {
-      await source.return();
-    },
-  };
+  return { take, close: () => items.return() };
 }

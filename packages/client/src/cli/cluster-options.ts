@@ -43,13 +43,18 @@ const TIMEOUT = {
 export interface Places {
   /** Returns the addresses of a cluster, or the path of a directory alone. @throws UsageError */
   parse(text: string): readonly string[];
-  open(directory: string, options: Omit<ClientOptions, 'endpoints'>): Promise<Client>;
+  open(
+    directory: string,
+    options: Omit<ClientOptions, 'endpoints'> & { readonly readOnly?: boolean },
+  ): Promise<Client>;
 }
 
 export interface ClusterArguments extends CredentialArguments {
   /** Addresses, or the path of a directory alone. */
   readonly endpoints: readonly string[];
   readonly places?: Places | undefined;
+  /** Set by the commands that read the files of a directory, and so need no node. */
+  readonly readsFiles?: boolean | undefined;
   /** In milliseconds. */
   readonly timeout: number | undefined;
 }
@@ -78,9 +83,10 @@ export function withClusterOptions(yargs: Argv, places?: Places): Argv<ClusterAr
 
 /** Returns a client of the cluster or the directory that `options` name. */
 export async function clientOf(options: ClusterArguments): Promise<Client> {
-  const { endpoints, places, timeout = DEFAULT_TIMEOUT_MS } = options;
+  const { endpoints, places, readsFiles: readOnly = false, timeout = DEFAULT_TIMEOUT_MS } = options;
   const shared = { requestTimeoutMs: timeout, ...credentialsOf(options) };
-  if (places !== undefined && !isAddress(endpoints[0]!)) return places.open(endpoints[0]!, shared);
+  if (places !== undefined && !isAddress(endpoints[0]!))
+    return places.open(endpoints[0]!, { ...shared, readOnly });
   return new Client({ endpoints, ...shared });
 }
 
@@ -97,6 +103,7 @@ export async function withClient<Result>(
 ): Promise<Result> {
   const { endpoints, timeout = DEFAULT_TIMEOUT_MS } = options;
   await using client = await clientOf(options);
+  if (options.readsFiles && !isAddress(endpoints[0]!)) return await use(client);
   const howLong = timeout === NO_TIMEOUT_MS ? 'until Ctrl-C' : `for ${describeDuration(timeout)}`;
   const stopNotice = reportSilence(client, endpoints, timeout, howLong);
   try {
@@ -104,6 +111,14 @@ export async function withClient<Result>(
   } finally {
     stopNotice();
   }
+}
+
+/** As `withClient`, for a command that only reads keys. It does not take a directory. */
+export function withReadingClient<Result>(
+  options: ClusterArguments,
+  use: (client: Client) => Promise<Result>,
+): Promise<Result> {
+  return withClient({ ...options, readsFiles: true }, use);
 }
 
 /** Asks all nodes for their status. Each has `--timeout` to answer. */

@@ -3,8 +3,9 @@ import { type CountPage, countRequest, parseCountPage } from '@dle/protocol/inte
 import { type Bytes, keyOf } from '../base/bytes.js';
 import { checkSignal, READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
+import { itemsOf } from '../base/one-by-one.js';
 import type { Calls } from '../transport/calls.js';
-import { pagesOf } from './pages.js';
+import { Pages } from './pages.js';
 import { limitOf, readRange } from './ranges.js';
 
 /** Options of `count`. */
@@ -65,17 +66,19 @@ export async function measureRange(
   const { level = 'linearizable', keysOnly = false, isEnough } = options;
   const limit = limitOf(options.limit, 'count');
   const common = { range: boundsOf(range, 'count'), limit, keysOnly, level };
+  const signal = checkSignal(options.signal);
   for (let attempt = 1; ; attempt++) {
-    const pages = pagesOf(calls.components, {
+    const pages = new Pages(calls.components, {
       name: 'count',
+      files: calls.files(level, signal),
       route: calls.route(level),
       timeoutMs: calls.timeout(options),
-      signal: checkSignal(options.signal),
+      signal,
       request: (cursor) => countRequest({ ...common, cursor, maxBytes: COUNTED_BYTES }),
       parse: ({ control, raw }) => parseCountPage(control, raw),
     });
     try {
-      return await sumOf(pages, isEnough);
+      return await sumOf(itemsOf(pages), isEnough);
     } catch (thrown) {
       if (attempt === ATTEMPTS || !isDleError(thrown, 'DLE_CURSOR_LOST')) throw thrown;
     }

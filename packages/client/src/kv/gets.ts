@@ -76,8 +76,26 @@ export class Gets {
     this.#batcher = new Batcher(calls.components.clock);
   }
 
-  /** Adds a get to the open batch. The caller must have checked the length of `key`. */
+  /** The caller must have checked the length of `key`. */
   add(
+    key: Uint8Array,
+    level: ReadLevel,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Value> {
+    const files = this.#calls.files(level, signal);
+    if (files === undefined) return this.#ask(key, level, timeoutMs, signal);
+    const value = files.read(
+      (reads) => reads.get(key),
+      (own) => this.#ask(key, level, timeoutMs, own),
+      signal,
+    );
+    if (!(value instanceof Promise)) return Promise.resolve(value);
+    return this.#calls.components.pending.add(value);
+  }
+
+  /** Adds a get to the open batch. */
+  #ask(
     key: Uint8Array,
     level: ReadLevel,
     timeoutMs: number,

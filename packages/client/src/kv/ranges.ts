@@ -8,6 +8,7 @@ import {
   parseDumpPage,
   parseRangePage,
   RangeEntries,
+  type RangePage,
   type RangeRequest,
   rangeRequest,
   readPairs,
@@ -21,10 +22,10 @@ import {
   type ReadOptions,
 } from '../base/client-options.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
-import { type Chunk, oneByOne } from '../base/one-by-one.js';
+import { type Chunk, itemsOf, OneByOne, type Source } from '../base/one-by-one.js';
 import type { Calls } from '../transport/calls.js';
 import { routeTo } from '../transport/route.js';
-import { CursorKeeper, PAGE_BYTES, pagesOf } from './pages.js';
+import { PAGE_BYTES, Pages } from './pages.js';
 
 /** Options of `range`. */
 export interface RangeOptions extends ReadOptions {
@@ -57,43 +58,101 @@ export function readRange(
   options: RangeOptions | undefined,
   extras?: Extras,
 ): AsyncGenerator<KeyEntry, void, undefined> {
-  return oneByOne(readPages(calls, range, options, extras));
+  return new OneByOne(new RangeChunks(calls, range, options, extras));
 }
 
 /** Like `readRange`, with the entries of each answer together. */
-export async function* readPages(
+export function readPages(
   calls: Calls,
   range: KeyRange,
   options: RangeOptions | undefined,
   extras: Extras | undefined,
 ): AsyncGenerator<Chunk<KeyEntry>, void, undefined> {
-  checkOptions(options, OPTIONS, 'range');
-  const { level = 'linearizable', reverse = false, keysOnly = false } = options ?? {};
-  const limit = limitOf(options?.limit, 'range');
-  const omitsLabels = options?.onOmitted === undefined ? undefined : true;
-  const common = { range: boundsOf(range, 'range'), limit, reverse, keysOnly, level, omitsLabels };
-  const signal = checkSignal(options?.signal);
-  const keeper = new CursorKeeper(calls.components.clock);
-  const pages = pagesOf(calls.components, {
-    name: 'range',
-    keeper,
-    route: calls.route(level),
-    timeoutMs: calls.timeout(options),
-    signal,
-    request: (cursor) => rangeRequest({ ...common, ...extras, cursor, maxBytes: PAGE_BYTES }),
-    parse: ({ control, raw }) => parseRangePage(control, raw),
-  });
-  for await (const page of pages) {
-    const entries = new RangeEntries(page);
-    const next = (): KeyEntry | undefined => {
-      keeper.noteEntry();
-      const entry = entries.next();
-      if (entry === undefined || signal?.aborted !== true) return entry;
-      throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
-    };
-    yield { next };
-    const { cursor, collections } = page;
-    if (cursor === undefined && collections) options?.onOmitted?.({ collections, otherKeys: 0 });
+  return itemsOf(new RangeChunks(calls, range, options, extras));
+}
+
+/** The pages of a range. It is also the chunk of the current page. The first `take` begins it. */
+class RangeChunks implements Source<Chunk<KeyEntry>>, Chunk<KeyEntry> {
+  readonly #calls: Calls;
+  readonly #range: KeyRange;
+  readonly #options: RangeOptions | undefined;
+  readonly #extras: Extras | undefined;
+  #pages: Pages<RangePage> | undefined;
+  #entries: RangeEntries | undefined;
+  #collections: number | undefined;
+
+  constructor(
+    calls: Calls,
+    range: KeyRange,
+    options: RangeOptions | undefined,
+    extras: Extras | undefined,
+  ) {
+    this.#calls = calls;
+    this.#range = range;
+    this.#options = options;
+    this.#extras = extras;
+  }
+
+  take(): this | undefined | Promise<this | undefined> {
+    this.#pages ??= this.#begin();
+    const page = this.#pages.take();
+    return page instanceof Promise ? page.then((read) => this.#show(read)) : this.#show(page);
+  }
+
+  next(): KeyEntry | undefined {
+    const signal = this.#options?.signal;
+    this.#pages!.noteEntry();
+    const entry = this.#entries!.next();
+    if (entry === undefined || signal?.aborted !== true) return entry;
+    throw new DleError('DLE_ABORTED', 'the range was aborted', { cause: signal.reason });
+  }
+
+  close(): void {
+    this.#pages?.close();
+  }
+
+  #show(page: RangePage | undefined): this | undefined {
+    if (page === undefined) {
+      const collections = this.#collections;
+      if (collections) this.#options?.onOmitted?.({ collections, otherKeys: 0 });
+      return undefined;
+    }
+    this.#entries = new RangeEntries(page);
+    this.#collections = page.collections;
+    return this;
+  }
+
+  #begin(): Pages<RangePage> {
+    const [calls, options] = [this.#calls, this.#options];
+    checkOptions(options, OPTIONS, 'range');
+    const { level = 'linearizable', reverse = false, keysOnly = false } = options ?? {};
+    const { prefixes, links } = this.#extras ?? {};
+    const limit = limitOf(options?.limit, 'range');
+    const omitsLabels = options?.onOmitted === undefined ? undefined : true;
+    const range = boundsOf(this.#range, 'range');
+    const signal = checkSignal(options?.signal);
+    const maxBytes = PAGE_BYTES;
+    return new Pages(calls.components, {
+      name: 'range',
+      files: calls.files(level, signal),
+      route: calls.route(level),
+      timeoutMs: calls.timeout(options),
+      signal,
+      request: (cursor) =>
+        rangeRequest({
+          range,
+          cursor,
+          maxBytes,
+          limit,
+          reverse,
+          keysOnly,
+          level,
+          omitsLabels,
+          prefixes,
+          links,
+        }),
+      parse: ({ control, raw }) => parseRangePage(control, raw),
+    });
   }
 }
 
@@ -118,24 +177,23 @@ export async function* readDump(
   const signal = checkSignal(options?.signal);
   const acquired = endpoint === undefined ? undefined : pool.acquire(endpoint, false);
   try {
-    const keeper = new CursorKeeper(calls.components.clock);
-    const pages = pagesOf(calls.components, {
+    const pages = new Pages(calls.components, {
       name: 'dump',
-      keeper,
+      files: acquired === undefined ? calls.files(level, signal) : undefined,
       route: acquired === undefined ? calls.route(level) : routeTo(acquired.connection),
       timeoutMs,
       signal,
       request: (cursor) => dumpRequest(PAGE_BYTES, level, cursor),
       parse: ({ control, raw }) => parseDumpPage(control, raw),
     });
-    for await (const { count, pairs, omitted, expiry } of pages) {
+    for await (const { count, pairs, omitted, expiry } of itemsOf(pages)) {
       let place = 0;
       for (const { key, value } of readPairs(pairs)) {
         const pair = {
           key: pooledCopy(key),
           value: count === 1 ? storedView(value) : copyBytes(value),
         };
-        keeper.noteEntry();
+        pages.noteEntry();
         const expiresAt = expiry?.[place++];
         yield expiresAt ? { ...pair, expiresAt } : pair;
       }

@@ -46,7 +46,11 @@ export async function readEntries(
   };
   const envelope = readRequest(keys, level);
   const request = { name: 'read', envelope, idempotent: true, route: calls.route(level), parse };
-  const { index: asOf, entries } = await calls.perform(request, options);
+  const { timeoutMs, signal } = calls.limits(options);
+  const ask = (own: AbortSignal | undefined) => calls.perform(request, { timeoutMs, signal: own });
+  const files = calls.files(level, signal);
+  const { index: asOf, entries } = await (files?.read((reads) => reads.read(keys), ask, signal) ??
+    ask(signal));
   const isAlone = entries.length === 1;
   return entries.map(({ value, revision, ttlMs }) => {
     const own = isAlone ? (value as StoredBytes | undefined) : value && copyBytes(value);

@@ -3,7 +3,7 @@ import type { KeyEntry } from '@dle/protocol';
 import { keyOf } from '../base/bytes.js';
 import { READ_OPTIONS, type ReadOptions } from '../base/client-options.js';
 import type { KeyRange } from '../base/key-range.js';
-import { type Chunk, oneByOne } from '../base/one-by-one.js';
+import { type Chunk, OneByOne, sourceOf } from '../base/one-by-one.js';
 import { countKeys } from '../kv/counts.js';
 import { limitOf, readPages } from '../kv/ranges.js';
 import type { IndexDefinition } from './definition.js';
@@ -113,7 +113,7 @@ export class OrderedReads {
     prefix: unknown,
     options: TableRangeOptions<unknown> | undefined,
   ): AsyncGenerator<Fields, void, undefined> {
-    return oneByOne(this.#recordChunks(prefix, options));
+    return new OneByOne(sourceOf(this.#recordChunks(prefix, options)));
   }
 
   async page(prefix: unknown, options: PageOptions<unknown> = {}): Promise<Page<Fields>> {

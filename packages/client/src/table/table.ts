@@ -5,7 +5,7 @@ import {
   type CallOptions,
   type ReadOptions,
 } from '../base/client-options.js';
-import { mapped } from '../base/one-by-one.js';
+import { OneByOne } from '../base/one-by-one.js';
 import { type Written, writtenWith } from '../base/written.js';
 import type { Transacted } from '../kv/transactor.js';
 import type { Workspace } from '../kv/workspace.js';
@@ -239,7 +239,7 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
     options?: WatchOptions,
   ): AsyncGenerator<TableWatchEvent<Row, Key>, void, undefined> {
     const range = { prefix: this.#table.encodePrefix(prefix ?? [], this.#table.given.key) };
-    return mapped(this.#space.watch(range, options), (event) => {
+    return OneByOne.mapped(this.#space.watch(range, options), (event) => {
       const changes = event.changes.map((change) => ({ ...change, key: decodeTuple(change.key) }));
       return { ...event, changes } as unknown as TableWatchEvent<Row, Key>;
     });

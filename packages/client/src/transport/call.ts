@@ -111,6 +111,7 @@ export interface CallComponents {
   readonly pending: PendingCalls;
   readonly warn: Warn;
   readonly local?: LocalNode | undefined;
+  readonly isReadOnly?: boolean | undefined;
 }
 
 /**
@@ -148,6 +149,12 @@ export function begin<Result>(
   resolve: (result: Result) => void,
   reject: (error: DleError) => void,
 ): void {
+  if (components.isReadOnly === true && !onlyReads(call.envelope)) {
+    const message = 'the database is open read-only: open it without readOnly to write to it';
+    if (call.place !== undefined) components.line.leave(call.place);
+    reject(new DleError('DLE_READ_ONLY', message));
+    return;
+  }
   call.route.start();
   new CallAttempts(components, call, resolve, reject).start();
 }
@@ -420,6 +427,23 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     keepAlive.end();
     if (this.#isQueued) queue.finish(this, isAnswered);
   }
+}
+
+const READS = [
+  'get',
+  'read',
+  'range',
+  'count',
+  'dump',
+  'watch',
+  'locks',
+  'backup',
+  'status',
+  'usage',
+];
+
+function onlyReads({ control }: Envelope): boolean {
+  return READS.includes(String(control.op));
 }
 
 /** Returns an error if the client is closed or the call was aborted. */

@@ -1,7 +1,7 @@
 import { DleError } from '@dle/common';
 import { KeepAlive, randomBelow } from '@dle/common/internal';
 import type { LeaderHint, ReadLevel } from '@dle/protocol';
-import { isLeadersRead } from '@dle/protocol/internal';
+import { isLeadersRead, READ_LEVELS } from '@dle/protocol/internal';
 import type { Bytes } from '../base/bytes.js';
 import {
   type CallLimits,
@@ -14,6 +14,7 @@ import { traceCall } from '../base/tracing.js';
 import { type Call, type CallComponents, perform } from './call.js';
 import { CallQueue } from './call-queue.js';
 import { ConnectionPool, type PoolComponents } from './connection-pool.js';
+import type { DirectReads } from './direct-reads.js';
 import type { Route } from './route.js';
 import { WatchStarts } from './watch-starts.js';
 import { WriteLine } from './write-line.js';
@@ -25,17 +26,29 @@ export type Request<Result> = Omit<Call<Result>, keyof CallLimits | 'route'> & {
 
 /** Creates the components that all calls to `endpoints` share. The first call connects. */
 export function openTransport(
-  components: PoolComponents & Pick<CallComponents, 'warn' | 'local'>,
+  components: PoolComponents & Pick<CallComponents, 'warn' | 'local' | 'isReadOnly'>,
   endpoints: readonly string[],
 ): CallComponents {
-  const { clock, random, keepAlive, warn, local } = components;
+  const { clock, random, keepAlive, warn, local, isReadOnly } = components;
   // Each client starts at a random endpoint. This spreads the clients over the nodes until they
   // know the leader.
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
   const line = new WriteLine({ clock, random });
   const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls(clock)];
-  return { clock, random, pool, queue, line, keepAlive, watchStarts, pending, warn, local };
+  return {
+    clock,
+    random,
+    pool,
+    queue,
+    line,
+    keepAlive,
+    watchStarts,
+    pending,
+    warn,
+    local,
+    isReadOnly,
+  };
 }
 
 /** Sends the requests of a client, with the timeout and the signal of each caller. */
@@ -101,6 +114,16 @@ export class Calls {
       return result;
     };
     return this.perform({ ...request, parse }, options);
+  }
+
+  /**
+   * Returns what reads the files of a directory, unless the call is for the node. That also gives
+   * the errors for a closed client, an aborted signal and an unknown level.
+   */
+  files(level: ReadLevel, signal: AbortSignal | undefined): DirectReads | undefined {
+    const { local, pool } = this.components;
+    if (local === undefined || local.isHere || pool.closed || signal?.aborted) return undefined;
+    return READ_LEVELS.includes(level) ? local.files : undefined;
   }
 
   /** Returns the route for a read of this consistency level. */

@@ -1,4 +1,5 @@
 import { DleError } from '@dle/common';
+import type { DirectReads } from './direct-reads.js';
 
 /** The node of a directory, which `open` gives to its client. It runs in one of their processes. */
 export interface LocalNode {
@@ -7,6 +8,8 @@ export interface LocalNode {
    * process may end at any time.
    */
   readonly isHere: boolean;
+  /** Reads its files while it runs elsewhere. */
+  readonly files?: DirectReads | undefined;
   /**
    * Returns the number for the ids of this client's sessions. The node ends them when no process
    * listens on `server` any more. That is a `net.Server`, but the types of this package do without

@@ -18,9 +18,9 @@ import { MAX_WAIT_MS, withLabel } from '@dle/protocol/internal';
 import { checkSignal } from '../base/client-options.js';
 import { NO_TIMEOUT_MS } from '../base/duration.js';
 import { boundsOf, type KeyRange } from '../base/key-range.js';
-import { type Chunk, oneByOne } from '../base/one-by-one.js';
+import { type Chunk, itemsOf, OneByOne, sourceOf } from '../base/one-by-one.js';
 import { BACKOFFS, retry } from '../base/retry.js';
-import { PAGE_BYTES, pagesOf } from '../kv/pages.js';
+import { PAGE_BYTES, Pages } from '../kv/pages.js';
 import { readRevision } from '../kv/reads.js';
 import { closedError } from '../sessions/shared-session.js';
 import type { Calls } from '../transport/calls.js';
@@ -145,12 +145,12 @@ export class Watches {
     const start = after ?? (initial ? undefined : this.#start([left.signal, signal]));
     const wasClosed = this.#calls.components.pool.closed;
     const request = { range: bounds, start, wasClosed, initial, until };
-    const events = oneByOne(this.#chunks(request, left, signal));
+    const events = new OneByOne(sourceOf(this.#chunks(request, left, signal)));
     const end = events.return.bind(events);
     // Without this, `return` would wait for the next event.
-    events.return = (value) => {
+    events.return = () => {
       left.abort();
-      return end(value);
+      return end();
     };
     return events;
   }
@@ -250,7 +250,7 @@ export class Watches {
 
   async #readState(range: KeyBounds, signal: AbortSignal): Promise<WatchEvent> {
     const request = { range, limit: undefined, reverse: false, keysOnly: false } as const;
-    const pages = pagesOf(this.#calls.components, {
+    const pages = new Pages(this.#calls.components, {
       name: 'range',
       route: this.#calls.route('linearizable'),
       timeoutMs: STATE_PAGE_MS,
@@ -262,7 +262,7 @@ export class Watches {
     const changes: Change[] = [];
     let bytes = 0;
     let revision = 0;
-    for await (const page of pages) {
+    for await (const page of itemsOf(pages)) {
       bytes += page.entries.length;
       if (bytes > MAX_STATE_BYTES) throw stateTooLarge();
       for (const entry of readRangeEntries(page)) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Chunk, oneByOne } from '../../src/base/one-by-one.js';
+import { type Chunk, OneByOne, sourceOf } from '../../src/base/one-by-one.js';
 
 /** Returns the items of the chunks. An error among them is thrown. */
 function itemsOf(...chunks: (number | Error)[][]) {
@@ -18,7 +18,7 @@ function itemsOf(...chunks: (number | Error)[][]) {
       source.isClosed = true;
     }
   }
-  return { items: oneByOne(all()), source };
+  return { items: new OneByOne(sourceOf(all())), source };
 }
 
 const END = { value: undefined, done: true };
@@ -48,4 +48,16 @@ describe('the items of chunks', () => {
     expect(await items.next()).toEqual(END);
     expect(source.isClosed).toBe(true);
   });
+});
+
+it('a mapping keeps the order of overlapping calls, and its error closes the source', async () => {
+  const { items, source } = itemsOf([1, 2], [3, 4]);
+  const mapped = OneByOne.mapped(items, (item) => {
+    if (item === 4) throw new Error('cannot decode');
+    return item === 1 ? Promise.resolve(10) : 10 * item;
+  });
+  const results = await Promise.all([mapped.next(), mapped.next(), mapped.next()]);
+  expect(results.map(({ value }) => value)).toEqual([10, 20, 30]);
+  await expect(mapped.next()).rejects.toThrow('cannot decode');
+  expect([source.isClosed, await mapped.next()]).toEqual([true, END]);
 });

@@ -1,11 +1,17 @@
-import { damaged, Reader, Writer } from './encoding.js';
+import { Reader, Writer } from './encoding.js';
 import { Page } from './page.js';
 import { type CollectionHost, Pages, type Subtree } from './pages.js';
+import {
+  COLLECTION_TYPES,
+  type CollectionType,
+  type HeadSummary,
+  PATCHED,
+  readSummary,
+  summaryOf,
+} from './summary.js';
 import { Tree } from './tree.js';
 
-/** The types, as `TYPE` names them. A head stores the position in this list. */
-const COLLECTION_TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
-export type CollectionType = (typeof COLLECTION_TYPES)[number];
+export type { CollectionType, HeadSummary };
 
 /** Whether `items` and `index` have ranks. A type with one entry has no index. */
 const RANKS: Readonly<Record<CollectionType, readonly boolean[]>> = {
@@ -25,22 +31,7 @@ const LABELS: Readonly<Record<CollectionType, Uint8Array>> = {
   stream: Buffer.from('(Redis stream)'),
 };
 
-/** Added to the type in a head if pages may have patches. */
-const PATCHED = 8;
-
 const writer = new Writer();
-
-/** What a head says about its collection before the trees. */
-export interface HeadSummary {
-  readonly type: CollectionType;
-  /** No page has a higher number. */
-  readonly lastPage: number;
-  readonly pageCount: number;
-  /** See `Collection.bytes`. */
-  readonly bytes: number;
-  /** Set if a page may have a second record: see `CollectionHost.takesPatches`. */
-  readonly mayHavePatches?: true;
-}
 
 /**
  * A hash, list, set, sorted set or stream. A store keeps its head beside its key, and its pages
@@ -98,7 +89,7 @@ export class Collection {
 
   /** @throws DleError `DLE_INTERNAL` */
   static summaryOf(head: Uint8Array): HeadSummary {
-    return readSummary(new Reader(head));
+    return summaryOf(head);
   }
 
   /** Returns the subtrees below a stored page of this height. @throws DleError `DLE_INTERNAL` */
@@ -192,13 +183,4 @@ export class Collection {
     empty.items.copy(this.items);
     if (this.#index !== undefined) empty.index.copy(this.#index);
   }
-}
-
-function readSummary(reader: Reader): HeadSummary {
-  const code = reader.number();
-  const type = COLLECTION_TYPES[code < PATCHED ? code : code - PATCHED];
-  if (type === undefined) throw damaged('its type is unknown');
-  const [lastPage, pageCount, bytes] = [reader.number(), reader.number(), reader.number()];
-  if (code < PATCHED) return { type, lastPage, pageCount, bytes };
-  return { type, lastPage, pageCount, bytes, mayHavePatches: true };
 }

@@ -7,12 +7,11 @@ import { parseInteger } from '../protocol/integers.js';
 import { REPLIED, type Receiver, type Replied } from '../protocol/receiver.js';
 import { isWord } from '../protocol/words.js';
 import { compiled } from '../scripts/compiled.js';
+import { storedSize } from '../stored-size.js';
 import { type KeyCommand, NO_KEYS, read } from './command.js';
 import { memoryOfProcess } from './info.js';
 import { SECOND_WORD, withSubcommands } from './subcommands.js';
 
-/** The overhead of a record on disk, besides its key and value. */
-const RECORD_BYTES = 36;
 /** The work of asking the operating system for the memory, as a number of copied bytes. */
 export const SYSTEM_CALL_WORK: number = 64 * 1024;
 
@@ -58,14 +57,14 @@ function usage(words: Command, keyspace: Keyspace, to: Receiver): Replied {
 }
 
 /** Returns the bytes that a key takes in the store. It reads no page. */
-export function memoryUsageOf(
+function memoryUsageOf(
   key: Uint8Array,
   found: Pick<NonNullable<ReturnType<Keyspace['get']>>, 'value' | 'collection' | 'paged'>,
 ): number {
   const { collection, paged } = found;
   const bytes = paged?.storedBytes ?? found.value.length + (collection?.bytes ?? 0);
   const pageCount = (paged ?? collection)?.pageCount ?? 0;
-  return (1 + pageCount) * RECORD_BYTES + key.length + bytes;
+  return storedSize(key.length + bytes, pageCount);
 }
 
 function stats(_words: Command, keyspace: Keyspace, to: Receiver): Replied {

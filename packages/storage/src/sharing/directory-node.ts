@@ -36,9 +36,19 @@ interface OwnNode<Socket> {
   leave(): Promise<void>;
 }
 
-export interface DirectoryNodeComponents<Socket extends Link>
+/** What reads the files in this thread, while the node runs elsewhere. */
+interface Reader {
+  /** Its clients never run the node. */
+  readonly isReadOnly: boolean;
+  noteNode(runs: boolean): void;
+  release(): void;
+  close(): Promise<void>;
+}
+
+export interface DirectoryNodeComponents<Socket extends Link, Files extends Reader>
   extends SharedDirectoryComponents<Socket> {
   readonly start: (won: Won<Socket>) => Promise<OwnNode<Socket>>;
+  readonly files: Files;
 }
 
 export interface DirectoryNodeOptions {
@@ -52,9 +62,10 @@ export interface DirectoryNodeOptions {
  * `LocalNode`. Each attempt to connect is an election: if no process holds the directory, this one
  * starts the node.
  */
-export class DirectoryNode<Socket extends Link> {
+export class DirectoryNode<Socket extends Link, Files extends Reader> {
   readonly isLocal = true;
-  readonly #components: DirectoryNodeComponents<Socket>;
+  readonly files: Files;
+  readonly #components: DirectoryNodeComponents<Socket, Files>;
   readonly #options: DirectoryNodeOptions;
   readonly #shared: SharedDirectory<Socket>;
   readonly #closing = new AbortController();
@@ -73,7 +84,8 @@ export class DirectoryNode<Socket extends Link> {
   #presence: Promise<Presence> | undefined;
 
   /** It has one client at first, and closes its folder with the last. */
-  constructor(components: DirectoryNodeComponents<Socket>, options: DirectoryNodeOptions) {
+  constructor(components: DirectoryNodeComponents<Socket, Files>, options: DirectoryNodeOptions) {
+    this.files = components.files;
     this.#components = components;
     this.#options = options;
     this.#shared = new SharedDirectory(components, options.role);
@@ -165,6 +177,7 @@ export class DirectoryNode<Socket extends Link> {
     if (--this.#clients > 0) return;
     this.#closing.abort();
     await this.letGo();
+    await this.files.close();
     await (await this.#presence)?.close(this.#sessionsMayRemain);
     this.#components.folder.close();
   }
@@ -195,7 +208,9 @@ export class DirectoryNode<Socket extends Link> {
     if (this.#refusal !== undefined) await sleep(clock, BACKOFF_MS[1], signal);
     while (!signal.aborted) {
       const failure = await this.#findHolder();
+      if (this.files.isReadOnly) this.files.noteNode(failure === undefined);
       if (failure === undefined || signal.aborted) break;
+      if (this.files.isReadOnly) return noNode(this.#options, failure);
       const waitMs = this.#standsBackUntil - clock.now();
       if (waitMs <= 0) return this.#takeOver(failure);
       await sleep(clock, Math.min(waitMs, LOOK_MS), signal);
@@ -206,7 +221,7 @@ export class DirectoryNode<Socket extends Link> {
   /** As `SharedDirectory.findHolder`. Throws if the directory is not the one that was opened. */
   async #findHolder(): Promise<string | undefined> {
     const { folder, clock } = this.#components;
-    const isCommand = this.#options.role === 'command';
+    const isCommand = this.#options.role === 'command' || this.files.isReadOnly;
     const wasHeld = this.#isHeldByOther;
     this.#isHeldByOther = false;
     this.#refusal = folder.isInPlace() ? undefined : replaced(this.#options);
@@ -243,6 +258,7 @@ export class DirectoryNode<Socket extends Link> {
     const since = clock.now();
     this.#holder = holder;
     this.#hasHeld = true;
+    this.files.release();
     void holder.left.then((hasFailed) => {
       this.#holder = undefined;
       if (!hasFailed || clock.now() - since > BACKOFF_MS[1]) this.#failures = 0;
@@ -279,4 +295,11 @@ function replaced({ directory }: DirectoryNodeOptions): DleError {
     `${directory} was renamed, deleted or replaced while it was open: close this client, and ` +
     'open the directory again';
   return new DleError('DLE_IO', message);
+}
+
+function noNode({ directory }: DirectoryNodeOptions, failure: string): DleError {
+  const message =
+    `this call needs a node, but none of ${directory} can be reached (${failure}), and readOnly ` +
+    'starts none: open the directory without that option';
+  return new DleError('DLE_UNAVAILABLE', message, { retryable: true });
 }

@@ -18,6 +18,11 @@ export const OLDEST_SERVED = { version: 9, release: '0.8.0' } as const;
 export const VERSION_FOR = {
   /** A node compresses its sorted tables. An older release cannot open its data then. */
   compression: 8,
+  /**
+   * The processes that share a directory read its files. A node of an older release, which may
+   * answer a write without its flush mark, cannot open the data then.
+   */
+  directReads: 10,
 } as const;
 
 /**

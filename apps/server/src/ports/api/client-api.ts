@@ -355,6 +355,7 @@ export class ClientApi<Commands extends RedisCommands = RedisCommands> {
           request.cursor === undefined
             ? this.#pagedReads.first(request, rpc, caller)
             : this.#pagedReads.next(request, request.cursor, rpc);
+        if (!(page instanceof Promise)) return this.#timed.notePage(request, page);
         return page.then((answer) => this.#timed.notePage(request, answer));
       }
       case 'backup':

@@ -6,15 +6,14 @@ import { backupResult, emptyResult } from '@dle/protocol';
 import { unavailable } from '../../base/shared/errors.js';
 import { atAnyMember, isCurrentAlone, waitForReadIndex } from '../../cluster/leader/read-index.js';
 import type { Consensus } from '../../cluster/raft/raft-runner.js';
+import { FAILURE_CODE } from '../../cluster/repair/error-mapper.js';
 import type { Caller } from '../../state/access/access.js';
+import { type DumpFacts, pageAnswer, queryOf } from '../../state/reads/range-requests.js';
 import { membershipOf } from '../../state/records/membership.js';
 import type { Moment } from '../../state/records/system-keys.js';
 import type { UndoablePage } from '../../state/replica/range-cursors.js';
-import type { RangeQuery } from '../../state/replica/range-reader.js';
 import type { Replica } from '../../state/replica/replica.js';
-import { countAnswer } from './count-answer.js';
 import type { LeaderTime } from './leader-time.js';
-import { type PageFacts, pageAnswer, pagedRangeOf, rangeLost } from './range-requests.js';
 
 /** A part of a backup waits for the rate limit at most this long, so that no client times out. */
 const MAX_PART_WAIT_MS = 3_000;
@@ -44,40 +43,55 @@ export class PagedReads {
     this.#components = components;
   }
 
-  async first(request: RangeRequest, rpc: Rpc, caller: Caller): Promise<Answer> {
-    return this.#answer(request, await this.open(request, rpc, caller));
+  first(request: RangeRequest, rpc: Rpc, caller: Caller): Answer | Promise<Answer> {
+    const page = this.open(request, rpc, caller);
+    if (page instanceof Promise) return page.then((read) => this.#answer(request, read));
+    return this.#answer(request, page);
   }
 
   /**
-   * Returns the first page of a range, whose cursor is released soon after `rpc` has closed. If a
-   * Redis `database` is given, only the keys are reliable: paged strings lack their values and
-   * revisions.
+   * Returns the first page of a range, whose cursor is released soon after `rpc` has closed. It
+   * returns a promise only if it has to wait for the disk, a read index or the leader's time.
    */
-  async open(
+  open(
     request: RangeRequest,
     rpc: Holder,
     caller: Caller,
     database?: number,
-  ): Promise<UndoablePage> {
-    const { level } = request;
-    const { leaderTime } = this.#components;
+  ): UndoablePage | Promise<UndoablePage> {
+    const read = (expiredAt: Moment | undefined) => {
+      const { ranges, state, counts } = this.#components.replica();
+      const authorize = (): void => caller.authorize(state, request, database);
+      authorize();
+      const query = queryOf(request, counts, expiredAt, database);
+      return ranges.first(query, request.maxBytes, rpc, authorize);
+    };
     const consensus = this.#components.consensus();
-    const { raft, coordinator } = consensus;
-    const read = (expiredAt?: Moment) =>
-      this.#readRange(request, rpc, caller, { expiredAt, database });
-    if (level === 'stale') {
-      return read(leaderTime.mayHaveExpired(consensus) ? coordinator.ownTime().now : undefined);
-    }
+    const mayHaveExpired = this.#components.leaderTime.mayHaveExpired(consensus);
+    if (request.level === 'stale')
+      return read(mayHaveExpired ? consensus.coordinator.ownTime().now : undefined);
+    if (!mayHaveExpired && isCurrentAlone(consensus)) return read(undefined);
+    return this.#becomeCurrent(consensus, request.level, caller).then(read);
+  }
+
+  /** Waits until this node may be read. Resolves with the time by which keys in it have expired. */
+  async #becomeCurrent(
+    consensus: Consensus,
+    level: Exclude<RangeRequest['level'], 'stale'>,
+    caller: Caller,
+  ): Promise<Moment | undefined> {
+    const { leaderTime } = this.#components;
+    const { raft } = consensus;
     if (!raft.isLeader) {
       await waitForReadIndex(raft, atAnyMember(level));
-      if (!leaderTime.mayStillHaveExpired(consensus)) return read();
+      if (!leaderTime.mayStillHaveExpired(consensus)) return undefined;
     }
     if (leaderTime.mayHaveExpired(consensus)) {
       const { time, hasBacklog } = await leaderTime.settle(consensus, caller, atAnyMember(level));
-      return read(hasBacklog ? time : undefined);
+      return hasBacklog ? time : undefined;
     }
-    if (!isCurrentAlone(consensus)) await waitForReadIndex(raft, level);
-    return await read();
+    await waitForReadIndex(raft, level);
+    return undefined;
   }
 
   /** @throws DleError `DLE_OVERLOADED`; after any other error `DLE_CURSOR_LOST` */
@@ -131,12 +145,12 @@ export class PagedReads {
     return emptyResult();
   }
 
-  #answer(request: RangeRequest, page: UndoablePage): Answer | Promise<Answer> {
-    if (request.op !== 'count') return pageAnswer(request, page, this.#facts);
-    return countAnswer(page, this.#components.consensus().coordinator);
+  #answer(request: RangeRequest, { read, cursor, undo }: UndoablePage): Answer {
+    const { control, raw } = pageAnswer(request, read, cursor, this.#facts);
+    return { control, raw, undo };
   }
 
-  readonly #facts: PageFacts = {
+  readonly #facts: DumpFacts = {
     otherKeys: () => this.#components.replica().counts.otherKeys,
     timesOf: (deadlines) => {
       const { coordinator } = this.#components.consensus();
@@ -145,31 +159,16 @@ export class PagedReads {
       return deadlines.map((lifetime) => (lifetime ? now + keys.ttlMs({ lifetime })! : 0));
     },
   };
+}
 
-  #readRange(
-    request: RangeRequest,
-    rpc: Holder,
-    caller: Caller,
-    query: Pick<RangeQuery, 'expiredAt' | 'database'>,
-  ): Promise<UndoablePage> {
-    const { ranges, state, counts } = this.#components.replica();
-    const authorize = (): void => caller.authorize(state, request, query.database);
-    authorize();
-    const range = pagedRangeOf(request);
-    const isExport = request.op === 'dump' || request.omitsLabels === true;
-    const mayHaveLabels = counts.mayHaveLifetimes;
-    const omitsCollections = isExport && mayHaveLabels;
-    const hasLabels = mayHaveLabels && !isExport && !request.keysOnly && !query.database;
-    const hasDeadlines = request.op === 'dump' && omitsCollections;
-    const hasPagedStrings = query.database === undefined && counts.mayHavePagedStrings;
-    // Spreading these objects takes V8 much longer.
-    const all = Object.assign(range, query, {
-      omitsCollections,
-      hasDeadlines,
-      hasPagedStrings,
-      hasLabels,
-      authorize,
-    });
-    return ranges.first(all, request.maxBytes, rpc);
-  }
+/**
+ * Returns the error that tells the client to restart its range or dump. `clientError` is `error` as
+ * mapped for clients.
+ */
+function rangeLost(op: RangeRequest['op'], clientError: DleError, error: DleError): DleError {
+  const { details, message } = clientError;
+  const options = { cause: error, details: { [FAILURE_CODE]: error.code, ...details } };
+  const why = clientError === error ? `${error.code}: ${message}` : message;
+  const what = `the ${op} cannot continue at this node, start it again: ${why}`;
+  return new DleError('DLE_CURSOR_LOST', what, options);
 }

@@ -5,7 +5,6 @@ import { type Answer, type Control, DeferredAnswer, type FairTurns, type Rpc } f
 import { rawLength } from '@dle/net/internal';
 import {
   type ClientRequest,
-  type FoundEntry,
   type GetRequest,
   getResult,
   type LeaderRequest,
@@ -17,12 +16,7 @@ import {
   type WatchRequest,
   watchResult,
 } from '@dle/protocol';
-import {
-  isLeadersRead,
-  MAX_CALL_BYTES,
-  MAX_OWNED_KEY_BYTES,
-  tooManyBytes,
-} from '@dle/protocol/internal';
+import { isLeadersRead } from '@dle/protocol/internal';
 import type { SlowLog } from '@dle/redis';
 import { unavailable } from '../../base/shared/errors.js';
 import { MAX_POLLS } from '../../base/shared/long-polls.js';
@@ -38,11 +32,7 @@ import { isNodeFailure } from '../../cluster/repair/error-mapper.js';
 import type { Caller, ReadableState } from '../../state/access/access.js';
 import { noteIfSlow } from '../../state/access/slow-calls.js';
 import type { RequestKeys } from '../../state/keyspace/request-keys.js';
-import { ABSENT } from '../../state/keyspace/stored-keys.js';
-import { refuseLabel } from '../../state/records/labels.js';
-import { type Located, locate, locateAll, wholeOf } from '../../state/records/located.js';
-import { mayHavePages, pagedValueOf } from '../../state/records/string-records.js';
-import { isSystemKey, lifetimeKey, NOOP_KEY } from '../../state/records/system-keys.js';
+import { readEntries, readValue } from '../../state/reads/key-reads.js';
 import type { Replica } from '../../state/replica/replica.js';
 import type { SettlePoll } from '../../state/watches/poll.js';
 import { historyReplaced } from '../../state/watches/watches.js';
@@ -53,12 +43,6 @@ import type { Responder } from './responder.js';
 
 /** Consistency levels that need a read index. */
 type IndexedLevel = Exclude<ReadLevel, 'stale'> | AnyMemberLevel;
-
-/**
- * The number of keys in one read of the store. A larger number would gain little, and would delay
- * the refusal of a call that asks for too many large values.
- */
-const READ_AT_ONCE = 16;
 
 /** Ends a read whose answer nobody would get. */
 const CLIENT_GONE = unavailable('the connection was closed while the read waited');
@@ -227,8 +211,7 @@ export class Reads {
     caller.authorize(state, request);
     const coordinator = this.#components.coordinator();
     const keys = coordinator?.appliedKeys(coordinator.ownTime());
-    const isHidden = isSystemKey(request.key) || keys?.isExpired(request.key);
-    return getResult({ value: isHidden ? undefined : valueOfKey(replica(), request.key) });
+    return getResult({ value: readValue(replica(), request.key, keys) });
   }
 
   /**
@@ -334,64 +317,8 @@ function readAnswer(
   caller: Caller,
   index: number = consensus.replica.store.appliedIndex,
 ): Answer {
-  const { state } = consensus.replica;
-  caller.authorize(state, request);
-  if (request.op === 'get') {
-    const isAbsent = isSystemKey(request.key) || keys?.isExpired(request.key);
-    return getResult({ value: isAbsent ? undefined : valueOfKey(consensus.replica, request.key) });
-  }
-  const entries: FoundEntry[] = [];
-  let bytes = 0;
-  const add = (entry: FoundEntry, key: Uint8Array): void => {
-    refuseLabel(consensus.replica.store, key, entry.value, entry.ttlMs);
-    bytes += entry.value?.length ?? 0;
-    if (bytes > MAX_CALL_BYTES) throw tooManyBytes();
-    entries.push(entry);
-  };
-  const asked = readKeys(request.raw).map((key) => (isSystemKey(key) ? NOOP_KEY : key));
-  for (let at = 0; at < asked.length; at += READ_AT_ONCE) {
-    readEntries(consensus.replica, keys, asked.slice(at, at + READ_AT_ONCE), add);
-  }
-  return readResult({ index, entries });
-}
-
-function valueOfKey(replica: Replica, key: Uint8Array): Uint8Array | undefined {
-  const { store, counts } = replica;
-  const value = counts.mayHavePagedStrings
-    ? entryOf(replica, key, locate(store, key)).value
-    : store.getSync(key);
-  refuseLabel(store, key, value);
-  return value;
-}
-
-/** Returns what clients get for the record of a key, if no key has a deadline. */
-function entryOf({ store, counts }: Replica, key: Uint8Array, plain?: Located): FoundEntry {
-  if (plain === undefined) return ABSENT;
-  const mayBePaged = mayHavePages(plain.value) && counts.mayHavePagedStrings;
-  const found = (mayBePaged && pagedValueOf(store, key)) || plain;
-  return { value: wholeOf(found.value), revision: found.index, ttlMs: undefined };
-}
-
-/** Finds keys with their lifetimes in one call of the store. `add` may refuse further values. */
-function readEntries(
-  replica: Replica,
-  keys: RequestKeys | undefined,
-  asked: readonly Uint8Array[],
-  add: (entry: FoundEntry, key: Uint8Array) => void,
-): void {
-  if (keys === undefined) {
-    const found = locateAll(replica.store, asked);
-    for (let at = 0; at < asked.length; at++)
-      add(entryOf(replica, asked[at]!, found[at]), asked[at]!);
-    return;
-  }
-  const lifetimeKeys = asked.map((key) =>
-    key.length > MAX_OWNED_KEY_BYTES ? NOOP_KEY : lifetimeKey(key),
-  );
-  const found = locateAll(replica.store, asked.concat(lifetimeKeys));
-  for (let at = 0; at < asked.length; at++) {
-    const lifetime = found[asked.length + at];
-    const record = lifetime && { value: wholeOf(lifetime.value), index: lifetime.index };
-    add(keys.entryOf(asked[at]!, found[at], record), asked[at]!);
-  }
+  const { replica } = consensus;
+  caller.authorize(replica.state, request);
+  if (request.op === 'get') return getResult({ value: readValue(replica, request.key, keys) });
+  return readResult({ index, entries: readEntries(replica, readKeys(request.raw), keys) });
 }

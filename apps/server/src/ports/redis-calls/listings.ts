@@ -45,7 +45,7 @@ export class RedisListings {
     this.#running.add(listing);
     try {
       for (;;) {
-        for (const entries of page.entries)
+        for (const entries of page.read.entries)
           await inTurns(this.#components, this.#add(listing, entries));
         if (page.cursor === undefined) return listing.reply();
         page = await ranges.next(page.cursor, thresholds.listingPageBytes, HOLDER);

@@ -1,10 +1,9 @@
 import { equalBytes, MAX_VALUE_BYTES } from '@dle/common';
 import type { Step } from '@dle/redis';
 import { isOnPart } from '@dle/redis/internal';
-import { stringIn } from '../../state/records/lifetime-records.js';
+import { lifetimeRecord, stringIn } from '../../state/records/lifetime-records.js';
 import { databaseKey, lifetimeLookupKey } from '../../state/records/system-keys.js';
 import type { Replica } from '../../state/replica/replica.js';
-import { lifetimeRecord } from '../../state/time/lifetimes.js';
 
 /** Finds out from the applied state which strings are so long that watches see only their label. */
 export class LongStrings {

@@ -7,6 +7,7 @@ import type { StoredValue } from '@dle/storage';
 import { unavailable } from '../../base/shared/errors.js';
 import { thresholds } from '../../base/shared/thresholds.js';
 import { KEY_WORK, type WorkComponents, WorkMeter } from '../../base/shared/work-meter.js';
+import { ABSENT } from '../reads/key-reads.js';
 import { AppliedState } from '../records/applied-state.js';
 import type { KeyEvent } from '../records/key-events.js';
 import { successor } from '../records/latest-state.js';
@@ -15,6 +16,8 @@ import {
   decodeLifetime,
   isDue,
   keyIndexOf,
+  lifetimeOf,
+  lifetimeRecord,
   type StoredLifetime,
   stringIn,
 } from '../records/lifetime-records.js';
@@ -22,14 +25,13 @@ import { isCopied, type Located, wholeOf } from '../records/located.js';
 import { databaseOf, isSystemKey, lifetimeLookupKey } from '../records/system-keys.js';
 import { Collections, type CollectionsHost } from '../redis-values/collections.js';
 import { PagedEntry, Strings } from '../redis-values/strings.js';
-import { type Lifetimes, lifetimeOf, lifetimeRecord } from '../time/lifetimes.js';
+import type { Lifetimes } from '../time/lifetimes.js';
 import type { KeyEntry, KeyState, KnownTime } from './key-state.js';
 
 /** Values between this size and `largeValueBytes` are not cached, because each is a copy. */
 const MAX_FOUND_BYTES = 1_024;
 /** Few large values are cached, because without the native addon each is a copy too. */
 const LARGE_VALUES = 4;
-export const ABSENT: FoundEntry = { value: undefined, revision: 0, ttlMs: undefined };
 
 /** What a request has found under a key. */
 interface Found {
@@ -171,10 +173,11 @@ export abstract class StoredKeys {
     return (!isCounted || this.#components.counts.mayHaveDeadlines) && this.isExpired(key);
   }
 
-  /** Returns what clients get for `found`, a value with the record of its lifetime. */
-  entryOf(key: Uint8Array, found: Located | undefined, record?: StoredValue): FoundEntry {
-    this.work.spend(KEY_WORK + (found?.value.length ?? 0));
-    return this.describe(found && this.#live(key, found, record));
+  /** Whether `key`, which has this lifetime, has expired. */
+  isOver(key: Uint8Array, lifetime: StoredLifetime | undefined): boolean {
+    if (!this.#isDue(lifetime)) return false;
+    if (!this.time.isSettled) this.#noteExpired(key);
+    return true;
   }
 
   describe(entry: KeyEntry | undefined): FoundEntry {
@@ -304,10 +307,7 @@ export abstract class StoredKeys {
 
   #live(key: Uint8Array, found: Located, record?: StoredValue): KeyEntry | undefined {
     const lifetime = lifetimeOf(found, record);
-    if (this.#isDue(lifetime)) {
-      if (!this.time.isSettled) this.#noteExpired(key);
-      return undefined;
-    }
+    if (this.isOver(key, lifetime)) return undefined;
     const { value, index } = found;
     const head = record && keyIndexOf(record) === index ? record.value : undefined;
     const stored = head && collectionIn(head);

@@ -1,23 +1,13 @@
 import { type Clock, DleError, toBytes } from '@dle/common';
-import { latin1, latin1Between, PackedReader, prefixEnd } from '@dle/common/internal';
+import { latin1, PackedReader, prefixEnd } from '@dle/common/internal';
 import { QUEUES } from '@dle/protocol/internal';
 import { DATABASES } from '@dle/redis';
 import type { LogStore } from '@dle/storage';
-import type { KeyCounter, RecordView } from '@dle/storage/internal';
+import type { RecordView } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import { isQueueKey, QueueIndex } from './queue-index.js';
-import {
-  type ClockName,
-  clockOfKind,
-  databaseOf,
-  dueIn,
-  isSystemKey,
-  KINDS,
-  kindOf,
-  type Moment,
-  SYSTEM_KEYS,
-  TAG_BYTES,
-} from './system-keys.js';
+import { isSystemKey, KINDS, type Moment, SYSTEM_KEYS } from './system-keys.js';
+import type { Tally } from './tally.js';
 
 const LISTED_AT_ONCE = 1_024;
 const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
@@ -25,78 +15,6 @@ const QUEUE_KEYS = { gte: toBytes(QUEUES), lt: prefixEnd(toBytes(QUEUES))! };
 export const FORGET_EVERY = 10_000;
 /** After an error of the store, counting begins again after this time, in milliseconds. */
 const RETRY_MS = 5_000;
-
-/**
- * Raise it when `Tally` counts differently, so that a node does not load counts of the old kind.
- */
-const TALLY_VERSION = 1;
-
-interface SavedTally extends Pick<Tally, 'all' | 'deadlines' | 'expiring'> {
-  readonly version: number;
-  readonly kinds: readonly number[];
-  readonly sessions: readonly string[];
-  readonly receipts: readonly string[];
-}
-
-/** Counts the records that the cluster stores for itself, under system keys. */
-export class Tally implements KeyCounter {
-  all = 0;
-  /** The number of records of each kind, indexed by `kindOf(key)`. */
-  readonly kinds: Float64Array = new Float64Array(256);
-  /** The ids of the sessions as Latin-1 text. A new leader needs them before any range scan. */
-  readonly sessions: Set<string> = new Set();
-  /** The ids of the receipts of pops. A range scan would have to skip all deleted ones. */
-  readonly receipts: Set<string> = new Set();
-  deadlines = 0;
-  /** By Redis database: the numbers of deadlines, and the sums of their times. */
-  readonly expiring: Record<'deadlines' | 'dues', Record<ClockName, number>>[] = Array.from(
-    { length: DATABASES },
-    () => ({ deadlines: { slow: 0, real: 0 }, dues: { slow: 0, real: 0 } }),
-  );
-
-  reset(): void {
-    Object.assign(this, new Tally());
-  }
-
-  save(): SavedTally {
-    const { all, deadlines, expiring, kinds, sessions, receipts } = this;
-    const lists = { kinds: [...kinds], sessions: [...sessions], receipts: [...receipts] };
-    return { version: TALLY_VERSION, all, deadlines, expiring, ...lists };
-  }
-
-  load(saved: unknown): boolean {
-    const { version, kinds, sessions, receipts, ...sums } = (saved ?? {}) as SavedTally;
-    if (version !== TALLY_VERSION) return false;
-    this.kinds.set(kinds);
-    Object.assign(this, sums, { sessions: new Set(sessions), receipts: new Set(receipts) });
-    return true;
-  }
-
-  /** Counts the key from `start` to `end`. A start counts millions, so most make no object. */
-  add(bytes: Uint8Array, start: number, end: number, by: 1 | -1): void {
-    if (!isSystemKey(bytes, start) || end - start < SYSTEM_KEYS.gte.length) return;
-    this.all += by;
-    const kind = end - start < TAG_BYTES ? 0 : kindOf(bytes, start);
-    this.kinds[kind]! += by;
-    if (kind === KINDS.session) toggle(this.sessions, latin1Between(bytes, start + TAG_BYTES, end));
-    else if (kind === KINDS.receipt && bytes[end - 1] === 0)
-      toggle(this.receipts, latin1Between(bytes, start + TAG_BYTES, end - 1));
-    const clock = clockOfKind(kind);
-    const keyStart = start + TAG_BYTES + 8;
-    if (clock === undefined || end < keyStart) return;
-    const due = dueIn(bytes, start);
-    const database = end - keyStart < TAG_BYTES ? 0 : databaseOf(bytes, keyStart);
-    const { deadlines, dues } = this.expiring[database ?? 0]!;
-    this.deadlines += by;
-    deadlines[clock] += by;
-    dues[clock] += by * due;
-  }
-}
-
-/** Unlike an add and a delete, two calls cancel each other in either order, as the counts do. */
-function toggle(texts: Set<string>, text: string): void {
-  if (!texts.delete(text)) texts.add(text);
-}
 
 /**
  * Counts the keys of clients in the applied state. The store counts all records, so this class
@@ -179,7 +97,7 @@ export class KeyCounts {
   }
 
   get mayHavePagedStrings(): boolean {
-    return this.#tally.kinds[KINDS.paged]! > 0;
+    return this.#tally.mayHavePagedStrings;
   }
 
   /** Whether the index of the queues is complete. */
@@ -195,12 +113,12 @@ export class KeyCounts {
 
   /** Whether a key may have a time to live or an owner. */
   get mayHaveLifetimes(): boolean {
-    return this.#tally.kinds[KINDS.lifetime]! > 0;
+    return this.#tally.mayHaveLifetimes;
   }
 
   /** Whether a key may have a time to live. */
   get mayHaveDeadlines(): boolean {
-    return this.#tally.deadlines > 0;
+    return this.#tally.mayHaveDeadlines;
   }
 
   /** Returns the number of keys with a time to live, and the mean of their remaining times. */

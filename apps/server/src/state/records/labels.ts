@@ -13,7 +13,7 @@ const MAX_LABEL_BYTES = 32;
 const PARENTHESIS = 0x28;
 
 /** Whether a value looks like a label. Only then need its lifetime record be read. */
-export function mayBeLabel(value: Uint8Array): boolean {
+function mayBeLabel(value: Uint8Array): boolean {
   const isShort = value[0] === PARENTHESIS && value.length < MAX_LABEL_BYTES;
   return isShort && latin1(value).startsWith(LABEL_START);
 }

@@ -1,6 +1,6 @@
 import { StoredBytes } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
-import { SESSION_ID_BYTES } from '@dle/protocol/internal';
+import { MAX_OWNED_KEY_BYTES, SESSION_ID_BYTES } from '@dle/protocol/internal';
 import { decodeHead, encodeHead, type StringHead } from '@dle/redis/internal';
 import type { StoredValue } from '@dle/storage';
 import {
@@ -8,6 +8,7 @@ import {
   decodeNumber,
   encodeNumber,
   ID_BYTES,
+  lifetimeLookupKey,
   type Moment,
   putNumber,
   STRING_ID_BYTES,
@@ -207,4 +208,23 @@ export function keyIndexOf({ value, index }: StoredValue): number {
   const kind = kindOfLifetime(value);
   const namesIndex = kind === 'string' || kind === 'touched';
   return (namesIndex && decodeNumber(value, endOfLifetime(value), INDEX_BYTES)) || index;
+}
+
+/** Returns the lifetime record of `key`. The record may belong to an earlier value of the key. */
+export function lifetimeRecord(
+  state: { read(key: Uint8Array): StoredValue | undefined },
+  key: Uint8Array,
+): StoredValue | undefined {
+  return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeLookupKey(key));
+}
+
+/**
+ * Returns the lifetime of a value. A stored lifetime applies only to the value that the same entry
+ * has written, or to the one that it names: after `touch`, or as the base of a paged string.
+ */
+export function lifetimeOf(
+  found: Pick<StoredValue, 'index'>,
+  record: StoredValue | undefined,
+): StoredLifetime | undefined {
+  return record && keyIndexOf(record) === found.index ? decodeLifetime(record.value) : undefined;
 }

@@ -2,7 +2,9 @@ import { type Clock, DleError } from '@dle/common';
 import { memoryScale } from '@dle/common/internal';
 import { rawLength } from '@dle/net/internal';
 import type { LogStore } from '@dle/storage';
+import { resultOf, run, type ScanTask } from '@dle/storage/internal';
 import { thresholds } from '../../base/shared/thresholds.js';
+import { type RangeQuery, RangeReader, type ReadEntries } from '../reads/range-reader.js';
 import {
   type Cursor,
   type CursorComponents,
@@ -10,7 +12,6 @@ import {
   type CursorOwner,
   CursorTable,
 } from './cursor-table.js';
-import { type RangeQuery, RangeReader, type ReadEntries } from './range-reader.js';
 
 const LIMITS: CursorLimits = {
   maxCursors: 64,
@@ -27,22 +28,10 @@ const MIN_EVICTABLE_AFTER_MS = 5_000;
 /** A range of a slow client may be idle for this many times its longest pause so far. */
 const IDLE_FACTOR = 3;
 
-/** A range that a client reads page by page. */
-export interface PagedRange extends RangeQuery {
-  /** Called before each further page. Throws if the client may no longer read the range. */
-  readonly authorize?: () => void;
-}
-
 export interface ReadPage {
-  /** Cursor for the next page. Absent on the last page. */
-  readonly cursor?: string;
-  /** Log index of the state that all pages of the range show. */
-  readonly index: number;
-  readonly entries: ReadEntries['entries'];
-  readonly deadlines?: ReadEntries['deadlines'];
-  readonly labels?: ReadEntries['labels'];
-  /** How many Redis collections were left out so far. */
-  readonly collections: number;
+  readonly read: ReadEntries;
+  /** Cursor for the next page. Undefined on the last page. */
+  readonly cursor: string | undefined;
 }
 
 export interface UndoablePage extends ReadPage {
@@ -82,25 +71,36 @@ export class RangeCursors {
   }
 
   /**
-   * Returns the first page of a range of the current state.
+   * Returns the first page of a range of the current state, at once unless it has to wait.
+   * `authorize` is called before each further page, and throws if the client may no longer read.
    *
    * @throws DleError `DLE_OVERLOADED` if the range has more pages and too many ranges are open
    */
-  async first(range: PagedRange, maxBytes: number, owner: CursorOwner): Promise<UndoablePage> {
-    if (!this.#beginRead()) await this.#awaitRead();
+  first(
+    query: RangeQuery,
+    maxBytes: number,
+    owner: CursorOwner,
+    authorize?: () => void,
+  ): UndoablePage | Promise<UndoablePage> {
+    return run(this.#first(query, maxBytes, owner, authorize));
+  }
+
+  *#first(
+    query: RangeQuery,
+    maxBytes: number,
+    owner: CursorOwner,
+    authorize: (() => void) | undefined,
+  ): ScanTask<UndoablePage> {
+    if (!this.#beginRead()) yield* resultOf(this.#awaitRead());
     let reader: RangeReader | undefined;
     let bytes = 0;
     try {
       if (this.#closed) throw storeClosed();
       if (owner.closedReason !== undefined) throw owner.closedReason;
-      reader = new RangeReader(this.#store, range);
-      const { hasMore, entries, deadlines, labels } = await reader.next(maxBytes);
-      bytes = rawLength(entries);
-      const { index, collections } = reader;
-      if (!hasMore) {
-        reader.close();
-        return { index, entries, deadlines, labels, collections, undo: nothing };
-      }
+      reader = new RangeReader(this.#store, query);
+      const read = yield* resultOf(reader.next(maxBytes));
+      bytes = rawLength(read.entries);
+      if (!read.hasMore) return { read, cursor: undefined, undo: nothing };
       if (this.#closed) throw storeClosed();
       const id = this.#cursors.newId();
       const now = this.#clock.now();
@@ -108,10 +108,9 @@ export class RangeCursors {
         usedAt: now,
         evictableAfterMs: MIN_EVICTABLE_AFTER_MS,
       };
-      const { authorize } = range;
       this.#cursors.set(id, { reader, authorize, owner, ...times, unsent: undefined, page: 1 });
       const undo = (): void => this.#cursors.close(id);
-      return { index, entries, deadlines, labels, collections, cursor: `${id}.1`, undo };
+      return { read, cursor: `${id}.1`, undo };
     } catch (thrown) {
       reader?.close();
       throw this.#closed ? storeClosed() : thrown;
@@ -207,11 +206,10 @@ export class RangeCursors {
     }
     let bytes = 0;
     try {
-      const { hasMore, ...page } = await reader.next(maxBytes);
-      bytes = rawLength(page.entries);
-      if (!hasMore) this.#cursors.close(id);
-      const following = hasMore ? { cursor: `${id}.${cursor.page}` } : {};
-      return { index: reader.index, ...page, collections: reader.collections, ...following };
+      const read = await reader.next(maxBytes);
+      bytes = rawLength(read.entries);
+      if (!read.hasMore) this.#cursors.close(id);
+      return { read, cursor: read.hasMore ? `${id}.${cursor.page}` : undefined };
     } catch (thrown) {
       // A range cannot continue after a damaged record.
       this.#cursors.close(id);
@@ -224,7 +222,7 @@ export class RangeCursors {
 
   #unsentBytes(): number {
     let bytes = 0;
-    for (const { unsent } of this.#cursors.all) bytes += rawLength(unsent?.entries);
+    for (const { unsent } of this.#cursors.all) bytes += rawLength(unsent?.read.entries);
     return bytes;
   }
 

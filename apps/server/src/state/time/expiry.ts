@@ -7,7 +7,13 @@ import { UpkeepPace } from '../../base/shared/upkeep-pace.js';
 import { type Batch, EntryDraft, evaluated, type Write } from '../records/batch.js';
 import type { KeyCounts } from '../records/key-counts.js';
 import { addEvents, type KeyEvent } from '../records/key-events.js';
-import { collectionIn, decodeLifetime, isDue, keyIndexOf } from '../records/lifetime-records.js';
+import {
+  collectionIn,
+  decodeLifetime,
+  isDue,
+  keyIndexOf,
+  lifetimeRecord,
+} from '../records/lifetime-records.js';
 import {
   CLOCK_NAMES,
   type ClockName,
@@ -21,7 +27,7 @@ import {
 import { dropPages } from '../redis-values/collections.js';
 import { endString } from '../redis-values/strings.js';
 import type { ClusterClock } from './cluster-clock.js';
-import { type Lifetimes, lifetimeRecord } from './lifetimes.js';
+import type { Lifetimes } from './lifetimes.js';
 
 /**
  * One entry that deletes expired keys reads about this many bytes. Each key's record is read, to

@@ -3,7 +3,6 @@ import { EMPTY_BYTES } from '@dle/common/internal';
 import { MAX_OWNED_KEY_BYTES, MAX_TTL_MS } from '@dle/protocol/internal';
 import type { StoredValue } from '@dle/storage';
 import { type Batch, EntryDraft } from '../records/batch.js';
-import type { LatestState } from '../records/latest-state.js';
 import {
   canBeFiledAt,
   decodeLifetime,
@@ -21,7 +20,6 @@ import {
   type Deadline,
   deadlineKey,
   lifetimeKey,
-  lifetimeLookupKey,
   type Moment,
   ownedKey,
   pagedKey,
@@ -208,25 +206,6 @@ export class Lifetimes {
     draft.delete(ownedKey(session, key));
     draft.whenAccepted(() => this.#components.sessions.keyRemoved(session, key));
   }
-}
-
-/** Returns the lifetime record of `key`. The record may belong to an earlier value of the key. */
-export function lifetimeRecord(
-  state: Pick<LatestState, 'read'>,
-  key: Uint8Array,
-): StoredValue | undefined {
-  return key.length > MAX_OWNED_KEY_BYTES ? undefined : state.read(lifetimeLookupKey(key));
-}
-
-/**
- * Returns the lifetime of a value. A stored lifetime applies only to the value that the same entry
- * has written, or to the one that it names: after `touch`, or as the base of a paged string.
- */
-export function lifetimeOf(
-  found: Pick<StoredValue, 'index'>,
-  record: StoredValue | undefined,
-): StoredLifetime | undefined {
-  return record && keyIndexOf(record) === found.index ? decodeLifetime(record.value) : undefined;
 }
 
 /** @throws DleError `DLE_LIMIT` */

@@ -14,12 +14,12 @@ import type { RehearseOnKeys } from '../keyspace/rehearsal.js';
 import type { RequestKeys, RequestKeysOf } from '../keyspace/request-keys.js';
 import { type Batch, EntryDraft, type Settle, type Write } from '../records/batch.js';
 import type { LatestState } from '../records/latest-state.js';
+import { lifetimeRecord } from '../records/lifetime-records.js';
 import { NOOP_KEY, slotKey } from '../records/system-keys.js';
 import { NO_PROGRESS, progressIn, resultAfter, slotRecords } from '../sessions/put-progress.js';
 import type { Sessions } from '../sessions/sessions.js';
 import { expectSlot, recordOf, type Slot, sessionEnded, slotOf } from '../sessions/slots.js';
 import { isFirstAttempt, resumeWriteSession } from '../sessions/write-sessions.js';
-import { lifetimeRecord } from '../time/lifetimes.js';
 import { laneOf } from './client-writes.js';
 
 /** What the slot of a delete stores: the place in this list of whether the key existed. */

@@ -36,8 +36,9 @@ import {
 import type { Caller } from '../../../src/state/access/access.js';
 import { ChangeFeed } from '../../../src/state/feed/change-feed.js';
 import { ObservedKeys } from '../../../src/state/feed/observed-keys.js';
-import { KeyCounts, Tally } from '../../../src/state/records/key-counts.js';
+import { KeyCounts } from '../../../src/state/records/key-counts.js';
 import { isSystemKey } from '../../../src/state/records/system-keys.js';
+import { Tally } from '../../../src/state/records/tally.js';
 import { Coordinator } from '../../../src/state/writes/coordinator.js';
 import { ANONYMOUS } from '../../support/anonymous-caller.js';
 import { ManualTurns } from './manual-turns.js';

@@ -1,6 +1,6 @@
 import { print, switchOption } from '@dle/cli-kit/internal';
 import type { Argv, CommandModule } from 'yargs';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type ClusterArguments, withReadingClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
 import { type RangeArguments, rangeOf, withRange } from '../key-range.js';
 import { type ReadLevelArguments, readLevelOf, withReadLevel } from '../read-level.js';
@@ -22,7 +22,7 @@ export const duCommand: CommandModule<ClusterArguments, DuArguments> = {
   handler: (options) =>
     interruptible(({ stop: signal }) => {
       const [range, level] = [rangeOf(options), readLevelOf(options)];
-      return withClient(options, async (client) => {
+      return withReadingClient(options, async (client) => {
         const { keys, bytes, asOf } = await client.measure(range, { level, signal });
         const text = `${keys} ${keys === 1 ? 'key' : 'keys'}, ${bytes} bytes`;
         await print(`${options.json ? JSON.stringify({ keys, bytes, revision: asOf }) : text}\n`);

@@ -11,7 +11,7 @@ import {
 import type { ReadLevel } from '@dle/protocol';
 import type { CommandModule } from 'yargs';
 import type { Client } from '../../client.js';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type ClusterArguments, withReadingClient } from '../cluster-options.js';
 import { KEY } from '../common-options.js';
 import { type ReadLevelArguments, readLevelOf, withReadLevel } from '../read-level.js';
 
@@ -50,7 +50,7 @@ export const getCommand: CommandModule<ClusterArguments, GetArguments> = {
   async handler(options) {
     const { out, json, 'revision-info': hasInfo } = options;
     const level = readLevelOf(options);
-    const text = await withClient(options, (client) =>
+    const text = await withReadingClient(options, (client) =>
       hasInfo ? entryText(client, options, level) : valueText(client, options, level),
     );
     if (text === undefined) {

@@ -5,7 +5,7 @@ import type { Argv, CommandModule } from 'yargs';
 import type { KeyRange } from '../../base/key-range.js';
 import type { Client } from '../../client.js';
 import type { RangeOptions } from '../../kv/ranges.js';
-import { type ClusterArguments, withClient } from '../cluster-options.js';
+import { type ClusterArguments, withReadingClient } from '../cluster-options.js';
 import { interruptible } from '../interruption.js';
 import { parseLimit, type RangeArguments, rangeOf, withRange } from '../key-range.js';
 import { shown } from '../labels.js';
@@ -53,7 +53,7 @@ export const rangeCommand: CommandModule<ClusterArguments, RangeCommandArguments
       const { limit, reverse, 'keys-only': keysOnly } = options;
       const rangeOptions = { level: readLevelOf(options), limit, reverse, keysOnly, signal };
       const isExport = !keysOnly && (options.out !== undefined || !process.stdout.isTTY);
-      return withClient(options, (client) =>
+      return withReadingClient(options, (client) =>
         dumpRecords(
           entriesOf(client, range, rangeOptions, isExport, options.partial),
           options,
@@ -105,7 +105,7 @@ export const dumpCommand: CommandModule<ClusterArguments, DumpArguments> = {
     interruptible(({ stop: signal }) => {
       const level = readLevelOf(options);
       const onOmitted = (omitted: Omitted) => reportOmission(describe(omitted), options.partial);
-      return withClient(options, (client) =>
+      return withReadingClient(options, (client) =>
         dumpRecords(client.dump({ level, signal, onOmitted }), options, FORMAT),
       );
     }),

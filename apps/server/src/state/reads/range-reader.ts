@@ -1,15 +1,19 @@
 import type { DleError } from '@dle/common';
 import { type PackedPage, PackedReader } from '@dle/common/internal';
 import type { KeyBounds, RangeRequest } from '@dle/protocol';
-import type { LogStore, StoredKey, StoreIterator } from '@dle/storage';
-import { longReadsOf } from '@dle/storage/internal';
-import { type Deadline, databaseRanges } from '../records/system-keys.js';
-import { type Omissions, OmittedKeys } from './omitted-keys.js';
-import { RangeLabels } from './range-labels.js';
+import type { LogStore, Snapshot, StoredKey, StoreIterator } from '@dle/storage';
+import { longReadsOf, resultOf, run, type ScanTask } from '@dle/storage/internal';
+import { databaseRanges } from '../records/system-keys.js';
+import {
+  type EntryFacts,
+  type LifetimeQuery,
+  RangeLifetimes,
+  type RangePage,
+  type RangeState,
+} from './range-lifetimes.js';
 import { checkGuard, RangeLinks } from './range-links.js';
-import { type RangePage, RangeStrings } from './range-strings.js';
 
-export interface RangeQuery extends Omissions {
+export interface RangeQuery extends LifetimeQuery {
   readonly range: KeyBounds;
   /** The parts of `range` to read, in this order. Default: all of it. */
   readonly parts?: readonly KeyBounds[] | undefined;
@@ -18,22 +22,18 @@ export interface RangeQuery extends Omissions {
   readonly links?: RangeRequest['links'];
   /** Maximum number of entries in all pages together. */
   readonly limit: number;
-  /** Whether a key may be a paged string. */
-  readonly hasPagedStrings?: boolean;
-  /** Whether a value may be a label. */
-  readonly hasLabels?: boolean;
   /** The Redis database of the range. The entries have stored keys. Default: 0. */
   readonly database?: number | undefined;
 }
 
-export interface ReadEntries {
+export interface ReadEntries extends EntryFacts {
+  /** Log index of the state that all pages of the range show. */
+  readonly index: number;
   /** Packed entries, in order. */
   readonly entries: readonly Uint8Array[];
   readonly hasMore: boolean;
-  /** One for each entry, if the query asks for them and any has one. */
-  readonly deadlines?: readonly (Deadline | undefined)[] | undefined;
-  /** The places of the entries whose value is a label. */
-  readonly labels?: readonly number[] | undefined;
+  /** How many Redis collections were left out so far. */
+  readonly collections: number;
 }
 
 /** Maximum number of entries in one read of the store. */
@@ -45,51 +45,86 @@ const MAX_DEADLINE_PAGE: number = 1024 * 1024;
 /** Up to this size in bytes, entries that do not fit into a page are kept for the next. */
 const MAX_KEPT_BYTES: number = 64 * 1024;
 
-/** Reads the entries of clients in a range, in key order, as they were at its creation. */
-export class RangeReader {
+/**
+ * Reads the entries of clients in a range, in key order, as they were at its creation. The first
+ * call of `next` must follow at once. A range whose data is in memory is read on one stack.
+ */
+export class RangeReader implements RangeState {
+  readonly store: LogStore;
   /** The log index of the state that this reader shows. */
   readonly index: number;
+  snapshot: Snapshot | undefined;
   /** Iterators over the remaining parts of the range, in order. All show the same state. */
   readonly #parts: StoreIterator<StoredKey>[];
   /** Number of entries that may still be returned. */
   #limit: number;
   /** Entries that were read and not returned yet. */
   #read: RangePage[] = [];
-  readonly #strings: RangeStrings | undefined;
-  readonly #labels: RangeLabels | undefined;
+  readonly #lifetimes: RangeLifetimes | undefined;
   readonly #links: RangeLinks | undefined;
-  readonly #omitted: OmittedKeys | undefined;
   /** Whether a page may be empty. Otherwise the reader continues until it finds a key to return. */
   readonly #mayBeEmpty: boolean;
   readonly #hasDeadlines: boolean;
-  readonly #store: LogStore;
-  readonly #pinsFiles: () => boolean;
+  #pinsFiles: (() => boolean) | undefined;
   #leave: (() => void) | undefined;
   #isReading = false;
   /** Set when a full disk has ended the range. A page that is being read is finished first. */
   #failure: DleError | undefined;
 
   constructor(store: LogStore, query: RangeQuery) {
-    const { range, reverse, keysOnly, limit, expiredAt, links, database = 0 } = query;
+    const { range, reverse, keysOnly, limit, links, database = 0 } = query;
     if (links !== undefined) checkGuard(store, links);
-    const parts = (query.parts ?? [range]).flatMap((part) => databaseRanges(database, part));
+    const parts =
+      query.parts?.flatMap((part) => databaseRanges(database, part)) ??
+      databaseRanges(database, range);
     if (reverse) parts.reverse();
     this.#parts = parts.map(({ gte, lt }) => {
       const options = { gte, lt, reverse };
       return keysOnly ? store.keyEntries(options) : store.entries(options);
     });
+    this.store = store;
     this.index = store.appliedIndex;
     this.#limit = limit;
     this.#hasDeadlines = query.hasDeadlines === true;
     this.#mayBeEmpty = query.omitsCollections === true;
-    if (expiredAt !== undefined || this.#mayBeEmpty) this.#omitted = new OmittedKeys(store, query);
-    if (links !== undefined) this.#links = new RangeLinks(store, links);
-    else {
-      if (query.hasPagedStrings === true) this.#strings = new RangeStrings(store);
-      if (query.hasLabels === true) this.#labels = new RangeLabels(store);
+    if (RangeLifetimes.isNeeded(query)) this.#lifetimes = new RangeLifetimes(this, query);
+    if (links !== undefined) this.#links = new RangeLinks(this, links);
+  }
+
+  /**
+   * Returns the next entries, up to `maxBytes` in total, or a single larger entry. It returns a
+   * promise only if it has to wait. The reader closes itself after the last entry or an error.
+   */
+  next(maxBytes: number): ReadEntries | Promise<ReadEntries> {
+    if (this.#failure !== undefined) throw this.#failure;
+    const page = run(
+      this.#page(this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes),
+    );
+    if (page instanceof Promise) this.#keepState();
+    return page;
+  }
+
+  /** The store may change from now on. */
+  #keepState(): void {
+    this.#pinsFiles ??= longReadsOf(this.store).watchPins();
+    if (this.#lifetimes || this.#links) this.snapshot ??= this.store.snapshot();
+  }
+
+  *#page(maxBytes: number): ScanTask<ReadEntries> {
+    let goesOn = false;
+    this.#isReading = true;
+    try {
+      const entries: Uint8Array[] = [];
+      const hasMore = yield* this.#fill(entries, maxBytes);
+      if (hasMore) this.#leave ??= this.#beginLongRead();
+      goesOn = hasMore && this.#failure === undefined;
+      const { deadlines, labels, labelledBytes } = this.#lifetimes?.takeFacts(entries) ?? {};
+      const collections = this.#lifetimes?.collections ?? 0;
+      return { index: this.index, entries, hasMore, collections, deadlines, labels, labelledBytes };
+    } finally {
+      this.#isReading = false;
+      if (!goesOn) this.close();
     }
-    this.#store = store;
-    this.#pinsFiles = longReadsOf(store).watchPins();
   }
 
   /**
@@ -100,49 +135,27 @@ export class RangeReader {
       this.#failure = error;
       if (!this.#isReading) this.close();
     };
-    return longReadsOf(this.#store).add({ kind: 'range or dump', end }, this.#pinsFiles);
+    this.#keepState();
+    return longReadsOf(this.store).add({ kind: 'range or dump', end }, this.#pinsFiles!);
   }
 
-  /** How many collections were left out so far. */
-  get collections(): number {
-    return this.#omitted?.collections ?? 0;
-  }
-
-  /** Returns the next entries, up to `maxBytes` in total, or a single larger entry. */
-  async next(maxBytes: number): Promise<ReadEntries> {
-    if (this.#failure !== undefined) throw this.#failure;
-    this.#isReading = true;
-    try {
-      const { entries, hasMore } = await this.#next(
-        this.#hasDeadlines ? Math.min(maxBytes, MAX_DEADLINE_PAGE) : maxBytes,
-      );
-      const mayHaveLabels = this.#labels !== undefined && RangeLabels.mayBeIn(entries);
-      const labels = mayHaveLabels ? await this.#labels.placesIn(entries) : undefined;
-      if (hasMore) this.#leave ??= this.#beginLongRead();
-      return { entries, hasMore, labels, deadlines: this.#omitted?.takeDeadlines(entries) };
-    } finally {
-      this.#isReading = false;
-      if (this.#failure !== undefined) this.close();
-    }
-  }
-
-  async #next(maxBytes: number): Promise<ReadEntries> {
-    const entries: Uint8Array[] = [];
+  /** Adds up to `maxBytes` to `entries`, and returns whether more may follow. */
+  *#fill(entries: Uint8Array[], maxBytes: number): ScanTask<boolean> {
     let remainingBytes = maxBytes;
     while (this.#limit > 0) {
-      if (this.#read.length === 0) await this.#readMore(remainingBytes);
+      if (this.#read.length === 0) yield* this.#readMore(remainingBytes);
       const [page] = this.#read;
-      if (page === undefined) return { entries, hasMore: this.#parts.length > 0 };
+      if (page === undefined) return this.#parts.length > 0;
       if (page.hasLinks === true) {
-        this.#read.splice(0, 1, ...(await this.#links!.follow(page, remainingBytes)));
+        this.#read.splice(0, 1, ...(yield* this.#links!.follow(page, remainingBytes)));
         continue;
       }
       if (page.paged !== undefined) {
         if (entries.length > 0 && page.paged.bytes > remainingBytes) {
           this.#dropLarge();
-          return { entries, hasMore: true };
+          return true;
         }
-        this.#read[0] = await page.paged.assemble();
+        this.#read[0] = yield* resultOf(page.paged.assemble());
         continue;
       }
       if (page.bytes.length > remainingBytes) {
@@ -152,7 +165,7 @@ export class RangeReader {
         this.#read[0] = rest;
         if (rest.count > 0) {
           this.#dropLarge();
-          return { entries, hasMore: true };
+          return true;
         }
         remainingBytes = 0;
       } else {
@@ -162,31 +175,27 @@ export class RangeReader {
       }
       this.#read.shift();
     }
-    return { entries, hasMore: false };
+    return false;
   }
 
   close(): void {
-    for (const part of this.#parts) void part.close();
-    this.#omitted?.close();
-    this.#strings?.close();
-    this.#labels?.close();
-    this.#links?.close();
+    for (const part of this.#parts) part.end();
+    this.snapshot?.close();
     this.#leave?.();
   }
 
   /** Reads about `maxBytes` of entries into `#read`. At the end, no part is left. */
-  async #readMore(maxBytes: number): Promise<void> {
+  *#readMore(maxBytes: number): ScanTask<void> {
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
       const most = this.#links === undefined ? MAX_ENTRIES_PER_READ : MAX_LINKS_PER_READ;
       const maxEntries = Math.min(this.#limit, most);
-      const { pages } = await part.nextPacked(maxEntries, Math.max(maxBytes, 1));
-      this.#read = this.#omitted === undefined ? [...pages] : await this.#omitted.without(pages);
-      if (this.#strings !== undefined) this.#read = await this.#strings.separate(this.#read);
+      const { pages } = yield* resultOf(part.nextPacked(maxEntries, Math.max(maxBytes, 1)));
+      this.#read = this.#lifetimes === undefined ? [...pages] : yield* this.#lifetimes.sort(pages);
       if (this.#links !== undefined)
         this.#read = this.#read.map(({ bytes, count }) => ({ bytes, count, hasLinks: true }));
       if (this.#read.length > 0 || (pages.length > 0 && this.#mayBeEmpty)) return;
       if (pages.length > 0) continue;
-      void part.close();
+      part.end();
       this.#parts.shift();
     }
   }

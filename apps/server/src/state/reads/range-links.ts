@@ -1,11 +1,11 @@
 import { DleError, MAX_KEY_BYTES, toBytes } from '@dle/common';
 import { PackedEntries, type PackedPage, PackedReader } from '@dle/common/internal';
 import type { RangeRequest } from '@dle/protocol';
-import type { LogStore, Snapshot } from '@dle/storage';
-import { readersOf } from '@dle/storage/internal';
+import type { LogStore } from '@dle/storage';
+import { readersOf, resultOf, type ScanTask } from '@dle/storage/internal';
 import { locate, locateAll, wholeOf } from '../records/located.js';
 import { isSystemKey, NOOP_KEY } from '../records/system-keys.js';
-import type { RangePage } from './range-strings.js';
+import type { RangePage, RangeState } from './range-lifetimes.js';
 
 type Links = NonNullable<RangeRequest['links']>;
 
@@ -20,13 +20,11 @@ export function checkGuard(store: LogStore, { guard, revision }: Links): void {
 
 /** Replaces the values of a range by those of the keys they lead to, in the state at its creation. */
 export class RangeLinks {
-  readonly #store: LogStore;
-  readonly #snapshot: Snapshot;
+  readonly #state: RangeState;
   readonly #prefix: Uint8Array;
 
-  constructor(store: LogStore, { prefix }: Links) {
-    this.#store = store;
-    this.#snapshot = store.snapshot();
+  constructor(state: RangeState, { prefix }: Links) {
+    this.#state = state;
     this.#prefix = toBytes(prefix);
   }
 
@@ -34,13 +32,14 @@ export class RangeLinks {
    * Follows the first links of `page`, at least one, up to about `maxBytes`. Returns these entries,
    * and then the rest of the page. An entry that leads to no key has no value.
    */
-  async follow({ bytes, count }: PackedPage, maxBytes: number): Promise<RangePage[]> {
+  *follow({ bytes, count }: PackedPage, maxBytes: number): ScanTask<RangePage[]> {
     const targets: Uint8Array[] = [];
     for (let reader = new PackedReader(bytes); targets.length < FOLLOWED_AT_ONCE && reader.next();)
       targets.push(this.#targetOf(bytes.subarray(reader.valueStart, reader.end)));
     const values = this.#unchanged(targets, maxBytes);
     if (values.length === 0) {
-      const value = await this.#store.get(targets[0]!, { snapshot: this.#snapshot });
+      const { store, snapshot } = this.#state;
+      const value = yield* resultOf(store.get(targets[0]!, { snapshot }));
       values.push(targets[0] === NOOP_KEY ? undefined : value);
     }
     const followed = new PackedEntries();
@@ -55,21 +54,18 @@ export class RangeLinks {
     return [...followed.pages, { ...rest, hasLinks: true }];
   }
 
-  close(): void {
-    void this.#snapshot.close();
-  }
-
   /**
    * Returns the values of the first keys, as long as they are in memory and no newer than the
    * snapshot. The key index finds these much faster than the snapshot does.
    */
   #unchanged(keys: readonly Uint8Array[], maxBytes: number): (Uint8Array | undefined)[] {
-    const { reader } = readersOf(this.#store);
+    const { store, index } = this.#state;
+    const { reader } = readersOf(store);
     const cold = keys.findIndex((key) => key === NOOP_KEY || !reader.isCached(key));
     const values: Uint8Array[] = [];
     let left = maxBytes;
-    for (const found of locateAll(this.#store, cold < 0 ? keys : keys.slice(0, cold))) {
-      if (found === undefined || found.index > this.#snapshot.index) break;
+    for (const found of locateAll(store, cold < 0 ? keys : keys.slice(0, cold))) {
+      if (found === undefined || found.index > index) break;
       values.push(wholeOf(found.value));
       left -= found.value.length;
       if (left <= 0) break;

@@ -1,0 +1,192 @@
+import { type Clock, DleError, isDleError, type StoredBytes } from '@dle/common';
+import { KeepAlive, untilAborted, withSignals } from '@dle/common/internal';
+import type { Reply } from '@dle/net';
+import type { Envelope, ReadResult } from '@dle/protocol';
+
+/** The result of a read that the files cannot answer. */
+export const ASK_NODE: unique symbol = Symbol('ask the node');
+export type AskNode = typeof ASK_NODE;
+
+/** The pages of a range, which hold their files. Call `next` at once, and `close` once. */
+export interface FilePages {
+  next(): Reply | Promise<Reply>;
+  close(): void;
+}
+
+/** Reads of a state that has every write that was acknowledged when it was asked for. */
+export interface FileReads {
+  get(key: Uint8Array): StoredBytes | undefined | AskNode;
+  read(keys: readonly Uint8Array[]): ReadResult | AskNode;
+  /** `isSettled`: the node has just answered the same request, and so has dealt with expiry. */
+  pages(request: Envelope, isSettled: boolean): FilePages | AskNode;
+}
+
+/** The open files of a node. */
+export interface OpenFiles {
+  /** Returns undefined if the node has to answer. */
+  current(): FileReads | undefined | Promise<FileReads | undefined>;
+  /** Lets go of the files as soon as no range needs them. */
+  release(): void;
+  close(): Promise<void>;
+}
+
+export interface DirectReadsComponents {
+  readonly clock: Clock;
+  /** Resolves with undefined if the files are of no use. `ended` is called when they let go. */
+  readonly open: (events: { isAlone(): boolean; ended(): void }) => Promise<OpenFiles | undefined>;
+}
+
+/**
+ * The files are opened this long after the first read, in milliseconds. A short program has ended
+ * by then, unless the node keeps it waiting.
+ */
+const OPEN_AFTER_MS = 20;
+/** The time before the next attempt, if the files could not be opened or were of no use. */
+const RETRY_MS = 2_000;
+/** How often a read-only client opens the files for one read, if they keep being replaced. */
+const ATTEMPTS = 4;
+
+/**
+ * Decides for each read of a directory whether the files or the node answer it. While the files are
+ * not open, reads go to the node. They are withdrawn from there as soon as the files can answer, so
+ * that none waits for a node that is stopped. The clients of a thread share one instance.
+ */
+export class DirectReads {
+  /** Whether the clients run no node, and so wait for the files. */
+  readonly isReadOnly: boolean;
+  readonly #components: DirectReadsComponents;
+  #files: OpenFiles | undefined;
+  /** Files that have ended, and that ranges may still hold. */
+  readonly #ended = new Set<WeakRef<OpenFiles>>();
+  #opening: Promise<void> | undefined;
+  #cancelOpening: (() => void) | undefined;
+  #retryAt = Number.NEGATIVE_INFINITY;
+  #failure: DleError | undefined;
+  #withdrawal = new AbortController();
+  #isAlone = false;
+  #isClosed = false;
+
+  constructor(components: DirectReadsComponents, isReadOnly: boolean) {
+    this.#components = components;
+    this.isReadOnly = isReadOnly;
+  }
+
+  /** Returns what `fromFiles` or `fromNode` does. `signal` is that of the caller. */
+  read<Result>(
+    fromFiles: (reads: FileReads) => Result | AskNode,
+    fromNode: (signal: AbortSignal | undefined) => Promise<Result>,
+    signal: AbortSignal | undefined,
+  ): Result | Promise<Result> {
+    const reads = this.isReadOnly ? this.whenOpen() : this.#files?.current();
+    if (!(reads instanceof Promise)) return this.#readFrom(reads, fromFiles, fromNode, signal);
+    // For a signal that has aborted, the request to the node gives the usual error.
+    return untilAborted(signal, reads).then(
+      (current) => this.#readFrom(current, fromFiles, fromNode, signal),
+      () => fromNode(signal),
+    );
+  }
+
+  /** Opens the files at once if necessary. Returns undefined if the node has to answer. */
+  whenOpen(attempts: number = ATTEMPTS): FileReads | undefined | Promise<FileReads | undefined> {
+    const files = this.#files;
+    const again = (reads?: FileReads) =>
+      reads ?? (files !== this.#files && attempts > 1 ? this.whenOpen(attempts - 1) : undefined);
+    const reads = files?.current();
+    if (reads instanceof Promise) return reads.then(again);
+    if (files !== undefined) return again(reads);
+    return this.#mayOpen ? this.#open().then(() => again()) : undefined;
+  }
+
+  /** Opens the files of a read-only client. @throws DleError why that is impossible */
+  async open(): Promise<void> {
+    this.#retryAt = Number.NEGATIVE_INFINITY;
+    await this.whenOpen();
+    if (this.#files === undefined && this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Tells a read-only client whether it has found a node. */
+  noteNode(runs: boolean): void {
+    this.#isAlone = !runs;
+    if (!runs) this.#withdraw();
+  }
+
+  /** To be called when the node has started in this thread. */
+  release(): void {
+    this.#cancelOpening?.();
+    this.#cancelOpening = undefined;
+    if (this.#opening === undefined) this.#files?.release();
+    else void this.#opening.then(() => this.#files?.release());
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelOpening?.();
+    await this.#opening;
+    const all = [this.#files, ...Array.from(this.#ended, (files) => files.deref())];
+    await Promise.all(all.map((files) => files?.close()));
+  }
+
+  get #mayOpen(): boolean {
+    return !this.#isClosed && this.#components.clock.now() >= this.#retryAt;
+  }
+
+  #readFrom<Result>(
+    reads: FileReads | undefined,
+    fromFiles: (reads: FileReads) => Result | AskNode,
+    fromNode: (signal: AbortSignal | undefined) => Promise<Result>,
+    signal: AbortSignal | undefined,
+  ): Result | Promise<Result> {
+    const result = reads === undefined ? ASK_NODE : fromFiles(reads);
+    if (result !== ASK_NODE) return result;
+    if (this.#isAlone && this.#failure !== undefined) throw this.#failure;
+    if (!this.isReadOnly) {
+      if (this.#files !== undefined || this.#isClosed) return fromNode(signal);
+      const { clock } = this.#components;
+      const delayMs = Math.max(OPEN_AFTER_MS, this.#retryAt - clock.now());
+      this.#cancelOpening ??= clock.setTimer(() => void this.#open(), delayMs);
+    }
+    const withdrawn = this.#withdrawal.signal;
+    return withSignals([signal, withdrawn], fromNode).catch((thrown: unknown) => {
+      if (!isDleError(thrown, 'DLE_ABORTED') || signal?.aborted) throw thrown;
+      return this.read(fromFiles, fromNode, signal);
+    });
+  }
+
+  #open(): Promise<void> {
+    this.#opening ??= this.#openOnce().finally(() => {
+      this.#opening = undefined;
+      this.#cancelOpening?.();
+      this.#cancelOpening = undefined;
+    });
+    return this.#opening;
+  }
+
+  async #openOnce(): Promise<void> {
+    const { clock, open } = this.#components;
+    const keepAlive = new KeepAlive();
+    const events = { isAlone: () => this.#isAlone, ended: () => this.#noteEnd() };
+    this.#failure = undefined;
+    try {
+      this.#files = await keepAlive.hold(open(events));
+    } catch (thrown) {
+      this.#failure = DleError.from(thrown);
+    } finally {
+      keepAlive.close();
+    }
+    if (this.#files !== undefined) this.#withdraw();
+    else if (this.#failure?.retryable !== true || !this.isReadOnly)
+      this.#retryAt = clock.now() + RETRY_MS;
+  }
+
+  #noteEnd(): void {
+    for (const files of this.#ended) if (files.deref() === undefined) this.#ended.delete(files);
+    this.#ended.add(new WeakRef(this.#files!));
+    this.#files = undefined;
+  }
+
+  #withdraw(): void {
+    const withdrawal = this.#withdrawal;
+    this.#withdrawal = new AbortController();
+    withdrawal.abort();
+  }
+}
