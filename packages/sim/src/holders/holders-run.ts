@@ -10,6 +10,8 @@ const AFTER_KILL_MS = 500;
 const AFTER_FAULTS_MS = 3_000;
 /** Twice the interval in which a holder checks its directory, and the longest backoff. */
 const CALM_MS = 1_200;
+/** An idle reader lets go of a removed file within this time. */
+const KEEPS_FILES_MS = 5_000;
 /** A process that spins makes thousands of attempts to connect in a second. */
 const MAX_CONNECTS_PER_SECOND = 300;
 
@@ -24,8 +26,10 @@ export function runHolders(seed: number, trace?: (line: string) => void): Promis
     const caused: string[] = [];
     for (let count = 0; count < 3; count++) startOne(machine);
     await recover(machine);
+    machine.startReader();
     for (let round = 0; round < ROUNDS; round++) caused.push(...(await runRound(machine)));
     await stayCalm(machine);
+    await checkIdleReader(machine);
     await checkWrites(machine);
     return caused;
   });
@@ -119,6 +123,19 @@ async function stayCalm(machine: MachineOfPrograms): Promise<void> {
   if (machine.elections > elections || entries.some((entry) => !now.includes(entry))) {
     throw new Error('the holder or a socket of a healthy directory has changed');
   }
+}
+
+/** Compaction goes on, and a process that no longer reads must not keep its garbage. */
+async function checkIdleReader(machine: MachineOfPrograms): Promise<void> {
+  const { world, reader, vfs } = machine;
+  await reader!.stop();
+  const removed = () => [...reader!.process.disk.openFiles].filter(({ path }) => !vfs.exists(path));
+  const compacts = `compaction has removed no file of the reader`;
+  await until(machine, compacts, 4 * KEEPS_FILES_MS, () => removed().length > 0);
+  const kept = removed();
+  await world.sleep(KEEPS_FILES_MS);
+  const [file] = removed().filter((one) => kept.includes(one));
+  if (file !== undefined) throw new Error(`an idle reader still has ${file.path} open`);
 }
 
 async function checkWrites(machine: MachineOfPrograms): Promise<void> {

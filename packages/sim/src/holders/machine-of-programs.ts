@@ -2,7 +2,9 @@ import { type Clock, type Logger, silentLogger } from '@dle/common';
 import { Dice } from '@dle/common/testing';
 import { MemVfs } from '@dle/storage/testing';
 import { World } from '@dle/virtual';
+import { DirectoryProcess } from './directory-process.js';
 import { Answers, Program } from './program.js';
+import { Reading } from './reading.js';
 import { VirtualDirectory } from './virtual-directory.js';
 
 /** The connections within one machine lose nothing, and take hardly any time. */
@@ -26,6 +28,10 @@ export class MachineOfPrograms {
   readonly vfs: MemVfs;
   /** The programs that run. */
   readonly programs: Program[] = [];
+  /** The process that has opened the directory with `readOnly`. */
+  reader:
+    | { readonly process: DirectoryProcess; readonly reading: Reading; stop(): Promise<void> }
+    | undefined;
   /** The first broken promise. */
   problem: string | undefined;
   readonly answers: Answers = new Answers();
@@ -59,6 +65,24 @@ export class MachineOfPrograms {
     this.say(`${program.name} starts`);
     this.programs.push(program);
     return program;
+  }
+
+  /** Replaces the read-only process. It reads at once, whether a node runs or not. */
+  startReader(): void {
+    this.reader?.process.process.kill();
+    const process = new DirectoryProcess(this, `reader ${++this.#started}`, 'readOnly');
+    const stopping = new AbortController();
+    const reading = new Reading(this, process, stopping.signal);
+    this.say(`${process.name} starts`);
+    const running = process.node.files
+      .open()
+      .then(() => reading.run())
+      .catch((thrown: unknown) => this.fail(`a read of ${process.name} has failed: ${thrown}`));
+    const stop = (): Promise<void> => {
+      stopping.abort();
+      return running;
+    };
+    this.reader = { process, reading, stop };
   }
 
   /** As SIGKILL. */

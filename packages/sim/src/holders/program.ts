@@ -1,58 +1,42 @@
-import { Client, type Lock } from '@dle/client';
-import { type Clock, DleError, isDleError, type Logger } from '@dle/common';
+import type { Lock } from '@dle/client';
+import { DleError, isDleError } from '@dle/common';
 import { sleep } from '@dle/common/internal';
-import type { Dice } from '@dle/common/testing';
-import type { Socket } from '@dle/net';
-import { DIRECTORY_ADDRESS } from '@dle/net/internal';
-import { startHolder } from '@dle/server/internal';
-import type { Vfs } from '@dle/storage/internal';
-import { DirectoryNode, type Won } from '@dle/storage/internal/sharing';
-import type { VirtualProcess, World } from '@dle/virtual';
-import { HOST, type VirtualDirectory, VirtualFolder } from './virtual-directory.js';
+import { DirectoryProcess, type Machine } from './directory-process.js';
+import { type ReadFacts, Reading, writeForReaders } from './reading.js';
 
-const PLACE = { directory: '/data', nodeFolder: '/data/node-1' };
-/** It is longer than all faults, so that no call may time out. */
-const REQUEST_TIMEOUT_MS = 300_000;
 export const SESSION_TTL_MS = 15_000;
 /** The longest time for which a program keeps the lock of the database, in milliseconds. */
 export const MAX_LOCKED_MS = 400;
 const MAX_REST_MS = 150;
 
 /** What all programs have been told. */
-export class Answers {
-  /** The results of the acknowledged increments, and the highest of them. */
+export class Answers implements ReadFacts {
+  /** The results of the acknowledged increments. `highestCount` also covers what was read. */
   readonly counts: Set<number> = new Set();
   highestCount = 0;
   /** The number of increments that were begun. */
   increments = 0;
   /** The keys of the acknowledged puts. */
   readonly keys: string[] = [];
+  /** The keys with a time to live that were acknowledged last. */
+  readonly expiring: ReadFacts['expiring'] = [];
   /** When a program last got the lock of the database. */
   grantedAt = 0;
 }
 
 /** What a program needs of its machine. */
-interface Surroundings {
-  readonly world: World;
-  readonly dice: Dice;
-  readonly directory: VirtualDirectory;
-  readonly vfs: Vfs;
+interface Surroundings extends Machine {
   readonly answers: Answers;
   readonly programs: readonly Program[];
   readonly holder: Program | undefined;
-  loggerOf(name: string): Logger;
   exit(program: Program): void;
   fail(problem: string): void;
 }
 
-/** A process that has opened the directory. It writes, and takes turns with the others at a lock. */
-export class Program {
-  readonly name: string;
+/** A process that has opened the directory. It writes, reads, and takes turns with the others at a lock. */
+export class Program extends DirectoryProcess {
   readonly role: 'application' | 'command';
-  readonly process: VirtualProcess;
-  readonly clock: Clock;
-  readonly folder: VirtualFolder;
-  readonly client: Client;
+  readonly reading: Reading;
   /** Whether the writes of its node to the disk fail. */
   cannotWrite = false;
   stoppedUntil = 0;
@@ -61,41 +45,22 @@ export class Program {
   /** The lock of the database, while the program relies on it. */
   lock: Lock | undefined;
   readonly #machine: Surroundings;
-  readonly #node: DirectoryNode<Socket>;
   readonly #stopping = new AbortController();
   readonly #working: Promise<unknown>;
-  /** When its own node last failed, which may leave the outcome of its writes unknown. */
-  #failedAt = Number.NEGATIVE_INFINITY;
 
   constructor(machine: Surroundings, name: string, role: Program['role']) {
+    super(machine, name, role);
     this.#machine = machine;
-    this.name = name;
     this.role = role;
-    this.process = machine.world.process(HOST);
-    const { clock, random } = this.process.components;
-    this.clock = clock;
-    this.folder = new VirtualFolder(machine.directory, this.process, name);
-    const logger = machine.loggerOf(name);
-    const start = async (won: Won<Socket>) => {
-      const holder = await startHolder({ ...won, clock, random, logger, vfs: machine.vfs }, PLACE);
-      void holder.left.then((hasFailed) => {
-        if (hasFailed) this.#failedAt = machine.world.now;
-      });
-      return holder;
-    };
-    const node = new DirectoryNode(
-      { folder: this.folder, clock, random, start },
-      { ...PLACE, role },
+    this.reading = new Reading(machine, this, this.#stopping.signal);
+    // As `open` does, it reaches a node before it reads.
+    const read = this.client.status().then(() => this.reading.run());
+    this.#working = Promise.all([this.#write(), this.#takeTurns(), read]).catch(
+      (thrown: unknown) => {
+        const { code, message } = DleError.from(thrown);
+        machine.fail(`a call of ${name} has failed with ${code}: ${message}`);
+      },
     );
-    this.#node = node;
-    this.client = new Client(
-      { clock, random, sockets: node, local: node },
-      { endpoints: DIRECTORY_ADDRESS, requestTimeoutMs: REQUEST_TIMEOUT_MS },
-    );
-    this.#working = Promise.all([this.#write(), this.#takeTurns()]).catch((thrown: unknown) => {
-      const { code, message } = DleError.from(thrown);
-      machine.fail(`a call of ${name} has failed with ${code}: ${message}`);
-    });
   }
 
   /** Whether it has not begun to end. */
@@ -114,7 +79,7 @@ export class Program {
     await this.finish();
     if (closes) await this.client.close();
     else this.folder.idle();
-    while (this.#machine.holder === this && !this.#node.isHere) await sleep(this.clock, 1);
+    while (this.#machine.holder === this && !this.node.isHere) await sleep(this.clock, 1);
     this.#machine.exit(this);
   }
 
@@ -136,6 +101,7 @@ export class Program {
         await this.client.put(key, 'value');
         answers.keys.push(key);
         this.answeredAt = machine.world.now;
+        await writeForReaders(machine, this.client, key);
       });
       await this.#rest(MAX_REST_MS);
     }
@@ -144,7 +110,7 @@ export class Program {
   async #unlessNodeFails(write: () => Promise<void>): Promise<void> {
     const since = this.#machine.world.now;
     await write().catch((thrown: unknown) => {
-      if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN') || this.#failedAt < since) throw thrown;
+      if (!isDleError(thrown, 'DLE_OUTCOME_UNKNOWN') || this.failedAt < since) throw thrown;
     });
   }
 

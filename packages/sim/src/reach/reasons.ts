@@ -20,7 +20,7 @@ export const REASONS: Readonly<Record<string, string>> = {
   usage: REAL_PROCESS,
 
   'cluster/raft/version-raise.ts': 'It needs old data, which only the workload compression has.',
-  'state/replica/range-links.ts': 'It reads indexes, which only the workload tables has.',
+  'state/reads/range-links.ts': 'It reads indexes, which only the workload tables has.',
   'state/access/': TOKENS,
   'ports/api/change-access.ts': TOKENS,
   'ports/api/token-uses.ts': TOKENS,
