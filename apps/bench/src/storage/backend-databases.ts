@@ -15,6 +15,7 @@ export interface BackendDatabase {
   newest(customer: string, limit: number): Result<{ readonly value: Document }[]>;
   put(...order: Order): unknown;
   putSession(token: string, document: Document, ttlMs: number): unknown;
+  getSession(token: string): Result<Document | null | undefined>;
   increment(name: string): unknown;
   close(): unknown;
 }
@@ -38,6 +39,7 @@ export const BACKEND_DATABASES: Readonly<Record<Backend, () => Promise<Open>>> =
           listOf(orders.range({ prefix: `${customer}/` }, { reverse: true, limit })),
         put,
         putSession: (token, document, ttlMs) => sessions.put(token, document, { ttlMs }),
+        getSession: (token) => sessions.get(token),
         increment: (name) => db.increment(`count/${name}`),
         close: () => db.close(),
       };
@@ -63,6 +65,7 @@ export const BACKEND_DATABASES: Readonly<Record<Backend, () => Promise<Open>>> =
         put: (customer, number, document) => kv.set(['order', customer, number], document),
         putSession: (token, document, expireIn) =>
           kv.set(['session', token], document, { expireIn }),
+        getSession: async (token) => (await kv.get<Document>(['session', token])).value,
         increment: (name) => kv.atomic().sum(['count', name], 1n).commit(),
         close: () => kv.close(),
       };
@@ -84,6 +87,9 @@ export const BACKEND_DATABASES: Readonly<Record<Backend, () => Promise<Open>>> =
     );
     const putOrder = database.prepare('insert or replace into orders values (?, ?)');
     const putSession = database.prepare('insert or replace into sessions values (?, ?, ?)');
+    const getSession = database.prepare<{ value: string }>(
+      'select value from sessions where key = ? and expires > ?',
+    );
     const increment = database.prepare(
       'insert into counts values (?, 1) on conflict do update set value = value + 1',
     );
@@ -103,6 +109,7 @@ export const BACKEND_DATABASES: Readonly<Record<Backend, () => Promise<Open>>> =
       put,
       putSession: (token, document, ttlMs) =>
         putSession.run(token, JSON.stringify(document), Date.now() + ttlMs),
+      getSession: (token) => JSON.parse(getSession.get(token, Date.now()).value),
       increment: (name) => increment.run(name),
       close: () => database.close(),
     };

@@ -12,6 +12,7 @@ import {
   READ_VIEW,
   WITHOUT_ADDON,
 } from './read-workloads.js';
+import { SECOND_PROCESS } from './second-process-workload.js';
 import { TABLES } from './tables-workload.js';
 import { COMPACTING, MANY_SEGMENTS, ORDERED_BATCHES, OVERWRITING } from './upkeep-workloads.js';
 import type { WorkloadPlan } from './workload-plan.js';
@@ -32,6 +33,7 @@ export type WorkloadName =
   | 'application'
   | 'application-level'
   | 'backend'
+  | 'second-process'
   | 'tables'
   | 'batches'
   | 'single-put'
@@ -63,6 +65,7 @@ export const WORKLOADS: Readonly<Record<WorkloadName, WorkloadPlan>> = {
   application: APPLICATION,
   'application-level': APPLICATION_LEVEL,
   backend: BACKEND,
+  'second-process': SECOND_PROCESS,
   tables: TABLES,
   batches: BATCHES,
   'single-put': SINGLE_PUT,
