@@ -1,4 +1,4 @@
-import { writeUint64 } from '@dle/common/internal';
+import { pooledBytes, writeUint64 } from '@dle/common/internal';
 
 const INITIAL_BYTES = 256;
 
@@ -9,8 +9,8 @@ export class ByteWriter {
   #length = 0;
 
   constructor(capacity: number = INITIAL_BYTES) {
-    this.#bytes = new Uint8Array(capacity);
-    this.#view = new DataView(this.#bytes.buffer);
+    this.#bytes = pooledBytes(capacity);
+    this.#view = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, capacity);
   }
 
   /** Starts again at the beginning of the buffer. */
@@ -68,7 +68,7 @@ export class ByteWriter {
 
   /** Returns the written bytes. The view is valid until the next write. */
   finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.#length);
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, this.#length);
   }
 
   /** Returns the offset for the next `count` bytes. */
@@ -80,9 +80,9 @@ export class ByteWriter {
   }
 
   #grow(): void {
-    const larger = new Uint8Array(Math.max(this.#length, 2 * this.#bytes.length));
+    const larger = pooledBytes(Math.max(this.#length, 2 * this.#bytes.length));
     larger.set(this.#bytes);
     this.#bytes = larger;
-    this.#view = new DataView(larger.buffer);
+    this.#view = new DataView(larger.buffer, larger.byteOffset, larger.length);
   }
 }
