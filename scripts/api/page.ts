@@ -12,7 +12,9 @@ const HEAD = `# API
 This page lists every name that applications use. \`dle\` itself exports the most common ones, and
 \`dle/client\` also exports the codecs and errors. Your editor shows the full signatures.
 The guides have examples and options: [open](open.md), [store](store.md), [client](client.md),
-[coordination](coordination.md), [jobs](jobs.md), [replicate](replicate.md), [Level](level.md).`;
+[values](values.md), [tables](tables.md), [transactions](transactions.md), [time to live](ttl.md),
+[watches](watch.md), [locks](coordination.md), [jobs](jobs.md), [replicate](replicate.md),
+[Level](level.md).`;
 
 export interface Named {
   name: string;

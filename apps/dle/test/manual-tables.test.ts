@@ -50,7 +50,7 @@ const TABLES: { page: string; title: string; call: Call; defaults?: string[] }[]
     defaults: ['client/src/base/client-options.ts'],
   },
   {
-    page: 'coordination.md',
+    page: 'watch.md',
     title: 'option of `watch`',
     call: (options) => newClient().watch({}, options).next(),
   },
@@ -94,6 +94,13 @@ it.each(TABLES)('$page has each $title', async ({ page, title, call, defaults = 
   for (const [name, cell] of rows.filter(([, cell]) => numberIn(cell) !== undefined)) {
     expect(numberIn(cell), name).toBe(defaultIn(source, namesIn(name)[0]!));
   }
+});
+
+it('errors.md says for each code whether a retry is safe', () => {
+  const codesIn = (text: string) => text.match(/DLE_[A-Z_]+/g)!.sort();
+  const rows = rowsOf('errors.md', 'is a retry safe?').map(([, codes]) => codes);
+  const headings = read('docs/errors.md').match(/^## DLE_.*/gm)!;
+  expect(codesIn(rows.join())).toEqual(codesIn(headings.join()));
 });
 
 describe('client.md', () => {

@@ -15,7 +15,7 @@ const FAULTS = 8;
 /** Longest time between two writes of one writer. */
 const WRITE_GAP_MS = 20;
 
-/** A cache that follows a range with a watch, as in docs/coordination.md. */
+/** A cache that follows a range with a watch, as in docs/watch.md. */
 class Cache {
   readonly state = new Map<string, string>();
   revision = 0;
