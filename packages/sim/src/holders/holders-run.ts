@@ -10,6 +10,9 @@ const AFTER_KILL_MS = 500;
 const AFTER_FAULTS_MS = 3_000;
 /** Twice the interval in which a holder checks its directory, and the longest backoff. */
 const CALM_MS = 1_200;
+const MAX_ALONE_MS = 500;
+/** A reader is idle after this time without a read. */
+const IDLE_MS = 4_000;
 /** An idle reader lets go of a removed file within this time. */
 const KEEPS_FILES_MS = 5_000;
 /** A process that spins makes thousands of attempts to connect in a second. */
@@ -58,6 +61,8 @@ async function runRound(machine: MachineOfPrograms): Promise<string[]> {
   }
   const isOneDeath = wasHealthy && names.length === 1 && ['kill', 'exit'].includes(names[0]!);
   if (isOneDeath) await untilAnswered(machine, AFTER_KILL_MS);
+  // The read-only process is alone meanwhile.
+  if (programs.length === 0) await world.sleep(dice.within(0, MAX_ALONE_MS));
   // A newcomer has to find the holder, and one program has to be able to run the node.
   if (programs.length >= MOST_PROGRAMS) void dice.pick(programs).end(true);
   startOne(machine);
@@ -129,12 +134,16 @@ async function stayCalm(machine: MachineOfPrograms): Promise<void> {
 async function checkIdleReader(machine: MachineOfPrograms): Promise<void> {
   const { world, reader, vfs } = machine;
   await reader!.stop();
-  const removed = () => [...reader!.process.disk.openFiles].filter(({ path }) => !vfs.exists(path));
-  const compacts = `compaction has removed no file of the reader`;
-  await until(machine, compacts, 4 * KEEPS_FILES_MS, () => removed().length > 0);
+  // A reader that falls behind compaction would end for that reason.
+  machine.holder!.process.pause(IDLE_MS);
+  await world.sleep(IDLE_MS);
+  const { openFiles } = reader!.process.disk;
+  const removed = () => [...openFiles].filter(({ path }) => !vfs.exists(path));
+  const isOver = () => openFiles.size === 0 || removed().length > 0;
+  await until(machine, 'compaction has removed no file of the reader', 4 * KEEPS_FILES_MS, isOver);
   const kept = removed();
-  await world.sleep(KEEPS_FILES_MS);
-  const [file] = removed().filter((one) => kept.includes(one));
+  if (kept.length > 0) await world.sleep(KEEPS_FILES_MS);
+  const file = kept.find((one) => openFiles.has(one));
   if (file !== undefined) throw new Error(`an idle reader still has ${file.path} open`);
 }
 

@@ -14,6 +14,7 @@ export class Answers implements ReadFacts {
   /** The results of the acknowledged increments. `highestCount` also covers what was read. */
   readonly counts: Set<number> = new Set();
   highestCount = 0;
+  revision = 0;
   /** The number of increments that were begun. */
   increments = 0;
   /** The keys of the acknowledged puts. */

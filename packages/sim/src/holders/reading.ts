@@ -15,6 +15,8 @@ const GROUP = Array.from({ length: 3 }, (_, at) => `group/${at}`);
 /** What the programs have written and read. */
 export interface ReadFacts {
   highestCount: number;
+  /** The highest revision that a write or a read has returned. */
+  revision: number;
   readonly increments: number;
   readonly keys: readonly string[];
   readonly expiring: { key: string; livesUntil: number; isGoneAt: number }[];
@@ -36,11 +38,13 @@ export async function writeForReaders(
 ): Promise<void> {
   if (dice.chance(0.5)) {
     const value = name.padEnd(dice.between(100, 1_000));
-    await client.txn({ do: GROUP.map((key) => ({ put: key, value })) });
+    const { revision } = await client.txn({ do: GROUP.map((key) => ({ put: key, value })) });
+    answers.revision = Math.max(answers.revision, revision);
     return;
   }
   const [key, ttlMs, begun] = [`expiring/${name}`, dice.between(20, MAX_TTL_MS), world.now];
-  await client.put(key, 'value', { ttlMs });
+  const { revision } = await client.put(key, 'value', { ttlMs });
+  answers.revision = Math.max(answers.revision, revision);
   const times = { livesUntil: begun + ttlMs, isGoneAt: world.now + ttlMs };
   if (answers.expiring.push({ key, ...times }) > 8) answers.expiring.shift();
 }
@@ -63,6 +67,7 @@ export class Reading {
   async run(): Promise<void> {
     const { dice } = this.#machine;
     const plain = async (): Promise<void> => {
+      if (this.answeredAt === undefined || dice.chance(0.2)) await this.#readRevision();
       await (dice.chance(0.8) ? this.#countAndSignal() : this.#readKeys());
       this.answeredAt = this.#machine.world.now;
     };
@@ -96,6 +101,16 @@ export class Reading {
     if (count < before || count > answers.increments)
       this.#machine.fail(`${name} has read the count ${count}, after ${before} was known`);
     answers.highestCount = Math.max(answers.highestCount, count);
+  }
+
+  async #readRevision(): Promise<void> {
+    const { answers } = this.#machine;
+    const { client, name } = this.#process;
+    const before = answers.revision;
+    const { asOf } = await client.entry('count');
+    if (asOf < before)
+      this.#machine.fail(`${name} reads revision ${asOf}, after ${before} was known`);
+    answers.revision = Math.max(answers.revision, asOf);
   }
 
   async #readKeys(): Promise<void> {
