@@ -46,6 +46,7 @@ export { NodeFollower } from './store/node-follower.js';
 export { backlogOf, longReadsOf, readersOf } from './store/node-parts.js';
 export { absolutePath } from './vfs/absolute-path.js';
 export { directoryModeIn } from './vfs/file-system.js';
+export { replacedDirectory } from './vfs/held-directory.js';
 export { isRunning, startTime } from './vfs/lock-holder.js';
 export { holderOf } from './vfs/node-lock.js';
 export { NodeVfs } from './vfs/node-vfs.js';

@@ -49,7 +49,7 @@ export async function nodeOf(
     );
   const open: DirectReadsComponents['open'] = (events) =>
     withReader((reader) =>
-      reader.openFiles({ ...components, ...events }, { directory, nodeFolder, isReadOnly }),
+      reader.openFiles({ ...components, ...events, folder }, { directory, nodeFolder, isReadOnly }),
     );
   const files = new DirectReads({ ...components, open }, isReadOnly);
   const node = new DirectoryNode({ ...components, folder, start, files }, { directory, role });

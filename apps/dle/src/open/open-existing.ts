@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { Client } from '@dle/client';
-import { DleError } from '@dle/common';
+import { DleError, isDleError } from '@dle/common';
 import { NodeVfs, refuseOtherDatabase } from '@dle/storage/internal';
 import { clientOf, directoryOptions } from './directory-client.js';
 import { GITIGNORE, isNodeFolder, nodeOf, type ThreadNode } from './directory-nodes.js';
@@ -15,11 +15,15 @@ export async function openExisting(
   { readOnly, ...options }: OpenOptions,
 ): Promise<Client> {
   const all = directoryOptions(options);
-  const isRead = readOnly === true && (await hasDatabase(directory));
-  return clientOf(
-    await (isRead ? nodeOf(directory, 'readOnly', undefined) : nodeOfCommand(directory)),
-    all,
-  );
+  if (readOnly === true && (await hasDatabase(directory))) {
+    try {
+      return await clientOf(await nodeOf(directory, 'readOnly', undefined), all);
+    } catch (thrown) {
+      // Only a node creates a store in an empty folder, or writes a lost flush mark again.
+      if (!isDleError(thrown, 'DLE_CORRUPT', 'DLE_INVALID_ARGUMENT')) throw thrown;
+    }
+  }
+  return clientOf(await nodeOfCommand(directory), all);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 /** A process that is not the holder reads the files of the directory. */
 import { once } from 'node:events';
-import { readdirSync, readlinkSync } from 'node:fs';
+import { cpSync, readdirSync, readlinkSync, renameSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@dle/server/test-support';
@@ -10,15 +10,18 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Client, connect, createNode, open } from '../../dist/index.js';
 import { newDirectory, OBEY, opened, Program, whileStopped } from './support.js';
 
-function removedFiles(pid: number, directory: string): string[] {
+function openFiles(pid: number): string[] {
   return readdirSync(`/proc/${pid}/fd`).flatMap((descriptor) => {
     try {
-      const path = readlinkSync(`/proc/${pid}/fd/${descriptor}`);
-      return path.startsWith(directory) && path.endsWith('(deleted)') ? [path] : [];
+      return readlinkSync(`/proc/${pid}/fd/${descriptor}`);
     } catch {
       return [];
     }
   });
+}
+
+function removedFiles(pid: number, directory: string): string[] {
+  return openFiles(pid).filter((path) => path.startsWith(directory) && path.endsWith('(deleted)'));
 }
 
 async function everythingIn(db: Client, keys: readonly string[]) {
@@ -198,3 +201,70 @@ it('a process that reads the files loses its access when the database begins to 
     refusal,
   );
 }, 30_000);
+
+it('a read that has to catch up does not see a later write of its client', async () => {
+  const directory = newDirectory();
+  const ask = (await Program.start(directory, OBEY)).asker();
+  const db = await opened(directory);
+  for (const endsAt = Date.now() + 500; Date.now() < endsAt;) await db.get('token');
+  for (let round = 0; round < 4; round++) {
+    await db.put('token', 'secret');
+    await ask(
+      'Promise.all(Array.from({ length: 30_000 }, (_, n) => db.put("at/" + n, "x".repeat(100)))).then(() => 0)',
+    );
+    const other = db.get('other');
+    await new Promise(setImmediate);
+    const [token] = await Promise.all([db.get('token'), db.del('token'), other]);
+    expect(String(token)).toBe('secret');
+  }
+}, 60_000);
+
+it('no read comes from another database at the path of the directory', async () => {
+  const [directory, other] = [newDirectory(), newDirectory()];
+  await (await Program.start(other, 'await db.put("name", "other")')).ended;
+  await Program.start(directory);
+  const clients = [await opened(directory), await opened(directory, { readOnly: true })];
+  await clients[0]!.put('name', 'first');
+  for (const db of clients) for (let count = 0; count < 500; count++) await db.get('name');
+  renameSync(directory, `${directory}-old`);
+  cpSync(other, directory, { recursive: true });
+  const seen = new Set<string>();
+  for (const endsAt = Date.now() + 3_000; Date.now() < endsAt; await sleep(50)) {
+    for (const db of clients) seen.add(await db.get('name').then(String, ({ code }) => code));
+  }
+  seen.delete('first');
+  expect([...seen]).toEqual(['DLE_IO']);
+});
+
+it('a range that was dropped frees its files', async () => {
+  const directory = newDirectory();
+  const holder = await Program.start(directory, OBEY);
+  await holder.asker()('Promise.all([1, 2, 3].map((n) => db.put("at/" + n, "x".repeat(900_000))))');
+  const reader = await Program.start(directory, OBEY, { NODE_OPTIONS: '--expose-gc' });
+  const ask = reader.asker();
+  await ask('(globalThis.range = db.range({})).next().then(() => 0)');
+  await holder.kill();
+  await ask('db.put("now", "the holder")');
+  const marks = () => openFiles(reader.child.pid!).filter((path) => path.endsWith('/flushed'));
+  expect(marks()).toHaveLength(2);
+  await ask('delete globalThis.range');
+  await vi.waitFor(async () => {
+    await ask('gc()');
+    expect(marks()).toHaveLength(1);
+  }, 5_000);
+});
+
+it('thousands of keys at their deadline hold up no range without them', async () => {
+  const directory = newDirectory();
+  const holder = await Program.start(directory);
+  const db = await opened(directory);
+  await db.put('session/long', 'kept', { ttlMs: 3_600_000 });
+  const put = (_: unknown, n: number) => ({ put: `cache/${n}`, value: '', ttlMs: 1_000 });
+  await db.txn({ do: Array.from({ length: 2_000 }, put) });
+  await whileStopped(holder, async () => {
+    await sleep(1_100);
+    expect(await db.count({ gte: 'session/' })).toBe(1);
+    const late = db.count({ key: 'cache/999' }, { timeoutMs: 200 });
+    await expect(late).rejects.toMatchObject({ code: 'DLE_TIMEOUT' });
+  });
+});

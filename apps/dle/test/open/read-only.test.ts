@@ -2,7 +2,7 @@
 
 /** `open` with `readOnly`, and the commands that read in this way. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync } from 'node:fs';
+import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
@@ -153,4 +153,22 @@ it.skipIf(!hasNamespaces)('works on a full disk, for another user (needs unshare
   const node = [process.execPath, '--input-type=module', '--eval', script];
   const { stdout, stderr } = spawnSync('unshare', ['-m', 'sh', '-c', fill, 'sh', ...node]);
   expect(`${stdout}${stderr}`).toBe('Bern 1\n');
+});
+
+it('counts jobs, and runs a transaction that only reads, beside a holder', async () => {
+  const directory = await written();
+  const { id } = await (await opened(directory)).queue('mails', utf8).add('to ada');
+  const db = await opened(directory, { readOnly: true });
+  expect(await db.queues()).toMatchObject([{ name: 'mails', ready: 1 }]);
+  expect(await db.queue('mails', utf8).get(id)).toMatchObject({ job: 'to ada' });
+  expect(String(await db.transact((tx) => tx.get('city')))).toBe('Bern');
+});
+
+it('names the cure for a lost flush mark, which a command applies by itself', async () => {
+  const directory = await written();
+  rmSync(join(directory, 'node-1/flushed'));
+  await expect(open(directory, { readOnly: true })).rejects.toThrow('once without readOnly');
+  const dle = join(import.meta.dirname, '../../bin/dle.js');
+  const words = [dle, 'get', 'city', '--endpoints', directory];
+  expect(String(execFileSync(process.execPath, words))).toBe('Bern');
 });

@@ -1,6 +1,6 @@
 import { type FileReads, type OpenFiles, refuseCluster } from '@dle/client/internal';
-import { type Clock, DleError, type Random, silentLogger } from '@dle/common';
-import { NodeVfs, type Vfs } from '@dle/storage/internal';
+import { type Clock, DleError, isDleError, type Random, silentLogger } from '@dle/common';
+import { NodeVfs, replacedDirectory, type Vfs } from '@dle/storage/internal';
 import { VERSION_FOR } from '../base/shared/cluster-version.js';
 import { readIdentity } from '../cluster/data/identity.js';
 import type { Membership } from '../state/records/membership.js';
@@ -24,8 +24,10 @@ export interface FileReaderComponents {
   readonly vfs?: Vfs | undefined;
   /** Whether no node runs, so that the files have to answer everything. */
   readonly isAlone: () => boolean;
-  /** Called once when the reader has let go of the files by itself. */
-  readonly ended: () => void;
+  /** Called once when the reader ends by itself. `closed` resolves when its ranges have ended. */
+  readonly ended: (closed: Promise<void>) => void;
+  /** Tells whether the path still leads to the folder that the client has opened. */
+  readonly folder: { isInPlace(): boolean };
 }
 
 export interface FileReaderOptions {
@@ -51,7 +53,11 @@ export async function openFiles(
   const identity = await readIdentity({ vfs, logger: silentLogger }, options.nodeFolder);
   refuseCluster(options.directory, identity?.addresses ?? []);
   if (!options.isReadOnly && identity !== undefined && needsNode(identity)) return undefined;
-  return FileReader.open({ ...components, vfs }, options);
+  return FileReader.open({ ...components, vfs }, options).catch((thrown: unknown) => {
+    if (!isDleError(thrown, 'DLE_CORRUPT')) throw thrown;
+    const advice = 'open the directory once without readOnly, or run "dle repair"';
+    throw new DleError(thrown.code, `${thrown.message}; ${advice}`, thrown);
+  });
 }
 
 function needsNode({ level = 0, wantsTokens }: Partial<Membership> = {}): boolean {
@@ -125,6 +131,10 @@ class FileReader implements OpenFiles {
   async close(): Promise<void> {
     this.#endsRanges.resolve();
     this.#stop();
+    await this.#idle();
+  }
+
+  async #idle(): Promise<void> {
     while (this.#tasks.size > 0) await Promise.all(this.#tasks);
   }
 
@@ -155,7 +165,9 @@ class FileReader implements OpenFiles {
     const options = { nodeFolder, hasIndex, isRecovered: !isReadOnly, signal };
     const state = await FileState.open(this.#components, options);
     try {
-      if (await state.follower.catchUp()) return state;
+      const isCurrent = await state.follower.catchUp();
+      if (!this.#components.folder.isInPlace()) throw replacedDirectory(directory);
+      if (isCurrent) return state;
       const message = `the files of ${directory} have changed while they were opened: try again`;
       throw new DleError('DLE_IO', message, { retryable: true });
     } catch (thrown) {
@@ -197,7 +209,7 @@ class FileReader implements OpenFiles {
   #end(): undefined {
     if (this.#state === undefined) return;
     this.#stop();
-    this.#components.ended();
+    this.#components.ended(this.#idle());
   }
 
   #stop(): void {

@@ -1,22 +1,23 @@
 import { type Clock, compareBytes, DleError } from '@dle/common';
-import { quickNow, timeOfDayOn } from '@dle/common/internal';
+import { EMPTY_BYTES, prefixEnd, quickNow, timeOfDayOn } from '@dle/common/internal';
 import type { KeyBounds } from '@dle/protocol';
 import type { LogStore } from '@dle/storage';
 import type { ReadTime } from '../state/reads/key-reads.js';
-import { isDue, type StoredLifetime } from '../state/records/lifetime-records.js';
+import { decodeLifetime, isDue, type StoredLifetime } from '../state/records/lifetime-records.js';
 import {
   CLOCK_KEY,
   CLOCK_NAMES,
   type ClockName,
   deadlineIn,
   deadlinesFrom,
+  lifetimeKey,
   type Moment,
 } from '../state/records/system-keys.js';
 import { dayOfStamp, decodeStamp, type Stamp } from '../state/time/stamps.js';
 
 /** A stamp has two times that are rounded down, so the node's clock can be this far ahead. */
 const ROUNDING_MS = 2;
-/** With more deadlines that are over, a range does not look whether they are those of its keys. */
+/** A range looks at this many deadlines that are over, and then at as many lifetimes of its keys. */
 const MAX_LISTED = 1_024;
 
 /** Thrown for a key at its deadline. Only the node may decide that it has expired. */
@@ -72,7 +73,7 @@ export class ReaderTime implements ReadTime {
     const latest = this.#latest();
     const isAlone = this.#components.isAlone();
     const time = isSettled && !isAlone ? this.#stamp : latest;
-    if (!CLOCK_NAMES.some((clock) => this.#hasDueKey(clock, time[clock], range))) return undefined;
+    if (!CLOCK_NAMES.some((clock) => this.#hasDueKey(clock, time, range))) return undefined;
     if (isSettled || isAlone) return time;
     throw NEEDS_NODE;
   }
@@ -83,7 +84,8 @@ export class ReaderTime implements ReadTime {
     else this.#nextDue[deadline.clock] = Math.min(this.#nextDue[deadline.clock], deadline.due);
   }
 
-  #hasDueKey(clock: ClockName, time: number, { gte, lt }: KeyBounds): boolean {
+  #hasDueKey(clock: ClockName, moment: Moment, range: KeyBounds): boolean {
+    const [time, { gte, lt }] = [moment[clock], range];
     if (this.#nextDue[clock] > time) return false;
     const listed = this.#components.store.keys(deadlinesFrom({ clock, due: this.#nextDue[clock] }));
     try {
@@ -94,6 +96,21 @@ export class ReaderTime implements ReadTime {
         if (deadline === undefined || deadline.due > time) return false;
         const { key } = deadline;
         if (compareBytes(key, gte) >= 0 && (!lt || compareBytes(key, lt) < 0)) return true;
+      }
+      return this.#mayHaveDueLifetime(moment, range);
+    } finally {
+      listed.end();
+    }
+  }
+
+  #mayHaveDueLifetime(moment: Moment, { gte, lt }: KeyBounds): boolean {
+    const end = lt === undefined ? prefixEnd(lifetimeKey(EMPTY_BYTES)) : lifetimeKey(lt);
+    const listed = this.#components.store.entries({ gte: lifetimeKey(gte), lt: end });
+    try {
+      for (let count = 0; count < MAX_LISTED; count++) {
+        const [record] = listed.nextvSync(1);
+        if (record === undefined) return false;
+        if (isDue(decodeLifetime(record.value), moment)) return true;
       }
       return true;
     } finally {

@@ -85,11 +85,12 @@ export class Gets {
   ): Promise<Value> {
     const files = this.#calls.files(level, signal);
     if (files === undefined) return this.#ask(key, level, timeoutMs, signal);
-    const value = files.read(
-      (reads) => reads.get(key),
-      (own) => this.#ask(key, level, timeoutMs, own),
+    const value = files.read({
+      fromFiles: (reads) => reads.get(key),
+      fromNode: (own) => this.#ask(key, level, timeoutMs, own),
       signal,
-    );
+      starts: this.#calls.components.readStarts,
+    });
     if (!(value instanceof Promise)) return Promise.resolve(value);
     return this.#calls.components.pending.add(value);
   }

@@ -45,6 +45,9 @@ const TELL_TIMEOUT_MS = 1_000;
 /** A node with too many cursors ends one that has been idle for more than twice this time. */
 const KEEP_MS = 2_000;
 
+/** Frees the files of the ranges that the application has dropped without ending them. */
+const forgotten = new FinalizationRegistry<FilePages>((pages) => pages.close());
+
 /** A page, and who has the pages after it. */
 interface FirstPage<P> {
   readonly page: P;
@@ -103,7 +106,9 @@ export class Pages<P extends Page> implements Source<P> {
   close(): void {
     this.#stopKeeping();
     this.#components.pending.end();
-    if (this.#from !== undefined) release({ page: this.#page!, from: this.#from });
+    if (this.#from === undefined) return;
+    forgotten.unregister(this);
+    release({ page: this.#page!, from: this.#from });
   }
 
   #stopKeeping(): void {
@@ -120,17 +125,20 @@ export class Pages<P extends Page> implements Source<P> {
     // A single page needs its files no longer.
     if (first.page.cursor === undefined) release(first);
     else this.#from = first.from;
+    if (this.#from !== undefined && 'next' in this.#from)
+      forgotten.register(this, this.#from, this);
     return first.page;
   }
 
   #first(): FirstPage<P> | Promise<FirstPage<P>> {
     const { files, signal } = this.#call;
     if (files === undefined) return firstOfNode(this.#components, this.#call, signal);
-    return files.read(
-      (reads) => this.#firstOfFiles(reads, false),
-      (own) => this.#firstOfNodeAlone(files, own),
+    return files.read({
+      fromFiles: (reads) => this.#firstOfFiles(reads, false),
+      fromNode: (own) => this.#firstOfNodeAlone(files, own),
       signal,
-    ) as FirstPage<P> | Promise<FirstPage<P>>;
+      starts: this.#components.readStarts,
+    }) as FirstPage<P> | Promise<FirstPage<P>>;
   }
 
   /** The node's cursor would end with its process. So a longer range begins again in the files. */

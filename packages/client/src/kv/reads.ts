@@ -49,8 +49,12 @@ export async function readEntries(
   const { timeoutMs, signal } = calls.limits(options);
   const ask = (own: AbortSignal | undefined) => calls.perform(request, { timeoutMs, signal: own });
   const files = calls.files(level, signal);
-  const { index: asOf, entries } = await (files?.read((reads) => reads.read(keys), ask, signal) ??
-    ask(signal));
+  const { index: asOf, entries } = await (files?.read({
+    fromFiles: (reads) => reads.read(keys),
+    fromNode: ask,
+    signal,
+    starts: calls.components.readStarts,
+  }) ?? ask(signal));
   const isAlone = entries.length === 1;
   return entries.map(({ value, revision, ttlMs }) => {
     const own = isAlone ? (value as StoredBytes | undefined) : value && copyBytes(value);

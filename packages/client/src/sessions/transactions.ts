@@ -236,6 +236,7 @@ export class Transactions {
       waitMs: waitUntil && MAX_WAIT_MS,
       operations: batch.waiting.length,
       idempotent: session !== undefined || isIdempotent,
+      isRead: isIdempotent && batch.place === undefined,
       isPatient: session?.isForWrites === true,
       isSupported,
       retryEnvelope: session === undefined ? undefined : retryEnvelope,

@@ -22,8 +22,8 @@ import type { CallQueue, QueuedCall } from './call-queue.js';
 import type { ConnectionPool } from './connection-pool.js';
 import type { LocalNode } from './local-node.js';
 import type { NodeConnection } from './node-connection.js';
+import type { ReadStarts } from './read-starts.js';
 import type { Route } from './route.js';
-import type { WatchStarts } from './watch-starts.js';
 import type { Place, WriteLine } from './write-line.js';
 
 export interface Call<Result> {
@@ -43,6 +43,8 @@ export interface Call<Result> {
    * certainly had no effect.
    */
   readonly idempotent: boolean;
+  /** Whether the request only reads. Default: its operation tells. */
+  readonly isRead?: boolean | undefined;
   /**
    * Creates the request for a further attempt, after an earlier attempt may have had an effect. Set
    * for writes of a session: they can be retried, because the cluster executes them once.
@@ -107,7 +109,7 @@ export interface CallComponents {
   readonly queue: CallQueue;
   readonly line: WriteLine;
   readonly keepAlive: KeepAlive;
-  readonly watchStarts: WatchStarts;
+  readonly readStarts: ReadStarts;
   readonly pending: PendingCalls;
   readonly warn: Warn;
   readonly local?: LocalNode | undefined;
@@ -149,7 +151,7 @@ export function begin<Result>(
   resolve: (result: Result) => void,
   reject: (error: DleError) => void,
 ): void {
-  if (components.isReadOnly === true && !onlyReads(call.envelope)) {
+  if (components.isReadOnly === true && !onlyReads(call)) {
     const message = 'the database is open read-only: open it without readOnly to write to it';
     if (call.place !== undefined) components.line.leave(call.place);
     reject(new DleError('DLE_READ_ONLY', message));
@@ -171,8 +173,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
   readonly #call: Call<Result>;
   readonly #resolve: (result: Result) => void;
   readonly #reject: (error: DleError) => void;
-  /** Number of watches that had begun before this call. */
-  readonly #watches: number;
+  /** The number of `ReadStarts` that had begun before this call. */
+  readonly #readsBefore: number;
   readonly #waits: boolean;
   readonly #isQueued: boolean;
   #deadline = 0;
@@ -197,7 +199,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     this.#resolve = resolve;
     this.#reject = reject;
     this.#mayHaveEffect = call.isRetry === true;
-    this.#watches = components.watchStarts.begun;
+    this.#readsBefore = components.readStarts.begun;
     this.#waits = call.waitMs !== undefined;
     this.#isQueued = call.anyNode !== true && call.isRest !== true && !this.#waits;
     this.operations = call.operations ?? 1;
@@ -267,7 +269,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
 
   #attempt(now: number): void {
     const { route, place } = this.#call;
-    const { pool, watchStarts, line } = this.#components;
+    const { pool, readStarts, line } = this.#components;
     const refusal = this.#refusal(now);
     if (refusal === undefined && place !== undefined && !line.hasTurn(place)) {
       this.#attemptAfter(line.turnOf(place), now);
@@ -278,8 +280,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     if (end !== undefined) this.#end(end);
     else if (connection === undefined) this.#attemptAfter(pool.connected, now);
     else if (this.#call.isSupported?.() === false) this.#end(unsupportedError(connection));
-    else if (watchStarts.isUndecided(this.#watches) && this.#isWrite) {
-      this.#attemptAfter(watchStarts.decided, now);
+    else if (readStarts.isUndecided(this.#readsBefore) && this.#isWrite) {
+      this.#attemptAfter(readStarts.decided, now);
     } else if (place !== undefined && !line.hasTurn(place, connection)) {
       this.#attemptAfter(line.turnOf(place), now);
     } else this.#ask(connection, now);
@@ -442,8 +444,8 @@ const READS = [
   'usage',
 ];
 
-function onlyReads({ control }: Envelope): boolean {
-  return READS.includes(String(control.op));
+function onlyReads({ envelope, isRead }: Pick<Call<unknown>, 'envelope' | 'isRead'>): boolean {
+  return isRead ?? READS.includes(String(envelope.control.op));
 }
 
 /** Returns an error if the client is closed or the call was aborted. */

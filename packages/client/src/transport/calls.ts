@@ -15,8 +15,8 @@ import { type Call, type CallComponents, perform } from './call.js';
 import { CallQueue } from './call-queue.js';
 import { ConnectionPool, type PoolComponents } from './connection-pool.js';
 import type { DirectReads } from './direct-reads.js';
+import { ReadStarts } from './read-starts.js';
 import type { Route } from './route.js';
-import { WatchStarts } from './watch-starts.js';
 import { WriteLine } from './write-line.js';
 
 /** A call without its timeout. `route`: default the leader. */
@@ -35,7 +35,7 @@ export function openTransport(
   const pool = new ConnectionPool(components, endpoints, randomBelow(random, endpoints.length));
   const queue = new CallQueue({ clock });
   const line = new WriteLine({ clock, random });
-  const [watchStarts, pending] = [new WatchStarts({ clock }), new PendingCalls(clock)];
+  const [readStarts, pending] = [new ReadStarts({ clock }), new PendingCalls(clock)];
   return {
     clock,
     random,
@@ -43,7 +43,7 @@ export function openTransport(
     queue,
     line,
     keepAlive,
-    watchStarts,
+    readStarts,
     pending,
     warn,
     local,

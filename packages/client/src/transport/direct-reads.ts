@@ -2,6 +2,7 @@ import { type Clock, DleError, isDleError, type StoredBytes } from '@dle/common'
 import { KeepAlive, untilAborted, withSignals } from '@dle/common/internal';
 import type { Reply } from '@dle/net';
 import type { Envelope, ReadResult } from '@dle/protocol';
+import type { ReadStarts } from './read-starts.js';
 
 /** The result of a read that the files cannot answer. */
 export const ASK_NODE: unique symbol = Symbol('ask the node');
@@ -27,13 +28,29 @@ export interface OpenFiles {
   current(): FileReads | undefined | Promise<FileReads | undefined>;
   /** Lets go of the files as soon as no range needs them. */
   release(): void;
+  /** Also ends the ranges. */
   close(): Promise<void>;
+}
+
+interface FileEvents {
+  isAlone(): boolean;
+  /** The files take no more reads. `closed` resolves when their last range has ended. */
+  ended(closed: Promise<void>): void;
+}
+
+/** The two ways of one read. */
+interface DirectRead<Result> {
+  readonly fromFiles: (reads: FileReads) => Result | AskNode;
+  readonly fromNode: (signal: AbortSignal | undefined) => Promise<Result>;
+  /** That of the caller. */
+  readonly signal: AbortSignal | undefined;
+  readonly starts: ReadStarts;
 }
 
 export interface DirectReadsComponents {
   readonly clock: Clock;
-  /** Resolves with undefined if the files are of no use. `ended` is called when they let go. */
-  readonly open: (events: { isAlone(): boolean; ended(): void }) => Promise<OpenFiles | undefined>;
+  /** Resolves with undefined if the files are of no use. */
+  readonly open: (events: FileEvents) => Promise<OpenFiles | undefined>;
 }
 
 /**
@@ -57,7 +74,7 @@ export class DirectReads {
   readonly #components: DirectReadsComponents;
   #files: OpenFiles | undefined;
   /** Files that have ended, and that ranges may still hold. */
-  readonly #ended = new Set<WeakRef<OpenFiles>>();
+  readonly #ended = new Set<OpenFiles>();
   #opening: Promise<void> | undefined;
   #cancelOpening: (() => void) | undefined;
   #retryAt = Number.NEGATIVE_INFINITY;
@@ -71,19 +88,10 @@ export class DirectReads {
     this.isReadOnly = isReadOnly;
   }
 
-  /** Returns what `fromFiles` or `fromNode` does. `signal` is that of the caller. */
-  read<Result>(
-    fromFiles: (reads: FileReads) => Result | AskNode,
-    fromNode: (signal: AbortSignal | undefined) => Promise<Result>,
-    signal: AbortSignal | undefined,
-  ): Result | Promise<Result> {
+  /** Returns what `fromFiles` or `fromNode` does. */
+  read<Result>(read: DirectRead<Result>): Result | Promise<Result> {
     const reads = this.isReadOnly ? this.whenOpen() : this.#files?.current();
-    if (!(reads instanceof Promise)) return this.#readFrom(reads, fromFiles, fromNode, signal);
-    // For a signal that has aborted, the request to the node gives the usual error.
-    return untilAborted(signal, reads).then(
-      (current) => this.#readFrom(current, fromFiles, fromNode, signal),
-      () => fromNode(signal),
-    );
+    return reads instanceof Promise ? this.#readLater(reads, read) : this.#readFrom(reads, read);
   }
 
   /** Opens the files at once if necessary. Returns undefined if the node has to answer. */
@@ -122,20 +130,33 @@ export class DirectReads {
     this.#isClosed = true;
     this.#cancelOpening?.();
     await this.#opening;
-    const all = [this.#files, ...Array.from(this.#ended, (files) => files.deref())];
-    await Promise.all(all.map((files) => files?.close()));
+    await Promise.all([this.#files, ...this.#ended].map((files) => files?.close()));
   }
 
   get #mayOpen(): boolean {
     return !this.#isClosed && this.#components.clock.now() >= this.#retryAt;
   }
 
+  async #readLater<Result>(
+    coming: Promise<FileReads | undefined>,
+    read: DirectRead<Result>,
+  ): Promise<Result> {
+    // The array keeps later writes from waiting for more than the beginning of the read.
+    const [result] = await read.starts.decide(() =>
+      untilAborted(read.signal, coming).then(
+        (reads) => [this.#readFrom(reads, read)],
+        // For a signal that has aborted, the request to the node gives the usual error.
+        () => [read.fromNode(read.signal)],
+      ),
+    );
+    return result!;
+  }
+
   #readFrom<Result>(
     reads: FileReads | undefined,
-    fromFiles: (reads: FileReads) => Result | AskNode,
-    fromNode: (signal: AbortSignal | undefined) => Promise<Result>,
-    signal: AbortSignal | undefined,
+    read: DirectRead<Result>,
   ): Result | Promise<Result> {
+    const { fromFiles, fromNode, signal } = read;
     const result = reads === undefined ? ASK_NODE : fromFiles(reads);
     if (result !== ASK_NODE) return result;
     if (this.#isAlone && this.#failure !== undefined) throw this.#failure;
@@ -148,7 +169,7 @@ export class DirectReads {
     const withdrawn = this.#withdrawal.signal;
     return withSignals([signal, withdrawn], fromNode).catch((thrown: unknown) => {
       if (!isDleError(thrown, 'DLE_ABORTED') || signal?.aborted) throw thrown;
-      return this.read(fromFiles, fromNode, signal);
+      return this.read(read);
     });
   }
 
@@ -164,7 +185,10 @@ export class DirectReads {
   async #openOnce(): Promise<void> {
     const { clock, open } = this.#components;
     const keepAlive = new KeepAlive();
-    const events = { isAlone: () => this.#isAlone, ended: () => this.#noteEnd() };
+    const events: FileEvents = {
+      isAlone: () => this.#isAlone,
+      ended: (closed) => this.#noteEnd(closed),
+    };
     this.#failure = undefined;
     try {
       this.#files = await keepAlive.hold(open(events));
@@ -178,9 +202,10 @@ export class DirectReads {
       this.#retryAt = clock.now() + RETRY_MS;
   }
 
-  #noteEnd(): void {
-    for (const files of this.#ended) if (files.deref() === undefined) this.#ended.delete(files);
-    this.#ended.add(new WeakRef(this.#files!));
+  #noteEnd(closed: Promise<void>): void {
+    const files = this.#files!;
+    this.#ended.add(files);
+    void closed.then(() => this.#ended.delete(files));
     this.#files = undefined;
   }
 

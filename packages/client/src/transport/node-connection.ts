@@ -69,6 +69,7 @@ export interface ConnectionComponents {
   readonly random: Random;
   readonly logger: Logger;
   readonly sockets?: Sockets | undefined;
+  readonly isReadOnly?: boolean | undefined;
   /** Token of the client. */
   readonly token?: string | undefined;
   /** Undefined if a node of any cluster is accepted. */
@@ -390,7 +391,9 @@ export class NodeConnection {
           } as const;
           return token === undefined ? hello : { ...hello, token };
         },
-        ...(this.#isLocal ? LOCAL : { backoff: BACKOFF }),
+        ...(this.#isLocal && LOCAL),
+        // A read-only client starts no node, and may be without one for good.
+        ...((!this.#isLocal || this.#components.isReadOnly) && { backoff: BACKOFF }),
       },
     );
     const failed = (): void => {

@@ -283,7 +283,7 @@ export class Watches {
   #start(signals: readonly (AbortSignal | undefined)[]): Promise<number> {
     const ask = (signal: AbortSignal) =>
       readRevision(this.#calls, 'watch', { timeoutMs: NO_TIMEOUT_MS, signal });
-    const start = this.#calls.components.watchStarts.decide(() => withSignals(signals, ask));
+    const start = this.#calls.components.readStarts.decide(() => withSignals(signals, ask));
     // The loop gets the error, if there is a loop.
     start.catch(() => {});
     return start;

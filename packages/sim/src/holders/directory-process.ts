@@ -59,7 +59,7 @@ export class DirectoryProcess {
       return holder;
     };
     const isReadOnly = use === 'readOnly';
-    const reader = { clock, random, vfs: this.disk };
+    const reader = { clock, random, vfs: this.disk, folder: this.folder };
     const files = new DirectReads(
       { clock, open: (events) => openFiles({ ...reader, ...events }, { ...PLACE, isReadOnly }) },
       isReadOnly,

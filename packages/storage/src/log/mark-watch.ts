@@ -49,7 +49,7 @@ export class MarkWatch {
 
   /** Returns undefined if the file is damaged, or was replaced. */
   read(): SeenMark | undefined {
-    if (!this.#hasItsName() || !this.#fill()) return undefined;
+    if (!this.hasItsName() || !this.#fill()) return undefined;
     const mark = decodeFlushMark(this.#copies, this.#file.path);
     if (mark === 'damaged') return undefined;
     return { ...mark, words: WORDS.map((at) => this.#words[at]!) };
@@ -57,7 +57,7 @@ export class MarkWatch {
 
   /** Whether the file still says the same. */
   isStill({ words }: SeenMark): boolean {
-    if (!this.#hasItsName() || (this.#mapped === undefined && !this.#fill())) return false;
+    if (!this.hasItsName() || (this.#mapped === undefined && !this.#fill())) return false;
     const now = this.#mapped ?? this.#words;
     for (let place = 0; place < WORDS.length; place++) {
       if (now[WORDS[place]!] !== words[place]) return false;
@@ -76,7 +76,7 @@ export class MarkWatch {
     return this.#file.close();
   }
 
-  #hasItsName(): boolean {
+  hasItsName(): boolean {
     const now = quickNow(this.#clock);
     if (now - this.#checkedAt >= NAME_CHECK_MS) {
       if (!isAtItsPath(this.#vfs, this.#file)) return false;

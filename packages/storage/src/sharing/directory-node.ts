@@ -1,6 +1,7 @@
 import { DleError, isDleError } from '@dle/common';
 import { doubledDelay, KeepAlive, sleep } from '@dle/common/internal';
 import { waitForLock } from '../store/lock-wait.js';
+import { replacedDirectory } from '../vfs/held-directory.js';
 import {
   type Hold,
   type Presence,
@@ -224,7 +225,7 @@ export class DirectoryNode<Socket extends Link, Files extends Reader> {
     const isCommand = this.#options.role === 'command' || this.files.isReadOnly;
     const wasHeld = this.#isHeldByOther;
     this.#isHeldByOther = false;
-    this.#refusal = folder.isInPlace() ? undefined : replaced(this.#options);
+    this.#refusal = folder.isInPlace() ? undefined : replacedDirectory(this.#options.directory);
     if (this.#refusal !== undefined) throw this.#refusal;
     // An application whose node has just failed would take the directory from one that works.
     const wouldHold = !isCommand && clock.now() >= this.#standsBackUntil;
@@ -288,13 +289,6 @@ export class DirectoryNode<Socket extends Link, Files extends Reader> {
     const holder = folder.holder() ?? 'another process';
     return folder.locked(`${this.#options.directory} is in use by ${holder}, ${how}`, cause);
   }
-}
-
-function replaced({ directory }: DirectoryNodeOptions): DleError {
-  const message =
-    `${directory} was renamed, deleted or replaced while it was open: close this client, and ` +
-    'open the directory again';
-  return new DleError('DLE_IO', message);
 }
 
 function noNode({ directory }: DirectoryNodeOptions, failure: string): DleError {

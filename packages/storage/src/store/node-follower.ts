@@ -71,9 +71,9 @@ export class NodeFollower {
     return this.#fileChecks.run();
   }
 
-  /** Whether the node has removed a file that the store uses. */
+  /** Whether a file that the store uses was removed or replaced. */
   async holdsRemovedFiles(): Promise<boolean> {
-    return this.#files.lacksFiles(await this.#files.list());
+    return !this.#mark.hasItsName() || this.#files.lacksFiles(await this.#files.list());
   }
 
   /** Call it before the store is closed. */

@@ -76,6 +76,14 @@ export function checkInPlace(held: HeldDirectory): void {
   throw new DleError('DLE_IO', message, { details: { operation: 'identify' } });
 }
 
+/** The same error for the clients of a directory. */
+export function replacedDirectory(directory: string): DleError {
+  const message =
+    `${directory} was renamed, deleted or replaced while it was open: close this client, and ` +
+    'open the directory again';
+  return new DleError('DLE_IO', message);
+}
+
 /** Whether `file`, an absolute path, is the directory or lies in it. */
 export function isWithin({ path }: HeldDirectory, file: string): boolean {
   return file === path || file.startsWith(path.endsWith(sep) ? path : `${path}${sep}`);
