@@ -8,7 +8,7 @@ export interface LocalNode {
    * process may end at any time.
    */
   readonly isHere: boolean;
-  /** Reads its files while it runs elsewhere. */
+  /** Reads its files while it runs elsewhere. @internal */
   readonly files?: DirectReads | undefined;
   /**
    * Returns the number for the ids of this client's sessions. The node ends them when no process
