@@ -25,7 +25,7 @@ const EXPIRING: readonly Row[] = [
 /** SQLite commits fewer. */
 const HEAVY_RATE = 10_000;
 const SLOWEST_MS = 50;
-/** The reader loads its key index in these rounds, which are not counted. */
+/** The first round is this many times as long. The reader loads its index, and V8 compiles. */
 const WARM_ROUNDS = 10;
 
 export const SECOND_PROCESS: WorkloadPlan = {
@@ -37,12 +37,9 @@ export const SECOND_PROCESS: WorkloadPlan = {
     const parts: Measured[] = [];
     try {
       for (const backend of BACKENDS) await stage.ask(backend, 'rest', QUIET_ROUNDS * roundMs);
-      for (const backend of BACKENDS)
-        await stage.ask(`${backend}-guest`, 'get', WARM_ROUNDS * roundMs);
       for (const row of PLAIN) parts.push(await compare(context, row));
       parts.push(await besideHeavyWrites(context));
       for (const backend of BACKENDS) await stage.ask(backend, 'fill-sessions');
-      await stage.ask('dle-backend-guest', 'get', WARM_ROUNDS * roundMs);
       for (const row of EXPIRING) parts.push(await compare(context, row));
     } finally {
       for (const backend of BACKENDS) await stage.kill(`${backend}-guest`);
@@ -62,8 +59,9 @@ async function compare(
   const { keys, rounds, roundMs } = context;
   const results: RoundResult[][] = BACKENDS.map(() => []);
   for (let round = -1; round < rounds; round++) {
+    const ms = round < 0 ? WARM_ROUNDS * roundMs : roundMs;
     for (const [place, backend] of BACKENDS.entries()) {
-      const result = await beside<RoundResult>(context, backend, rate, action, roundMs);
+      const result = await beside<RoundResult>(context, backend, rate, action, ms);
       if (round >= 0) results[place]!.push(result);
     }
   }
