@@ -128,7 +128,7 @@ export class FileState implements FileReads {
   get(key: Uint8Array): StoredBytes | undefined | AskNode {
     this.reads++;
     try {
-      return asStored(readValue(this, key, this.#timeIfNeeded));
+      return asStored(readValue(this, key, this.#time));
     } catch (thrown) {
       return this.#leaveToNode(thrown);
     }

@@ -39,10 +39,11 @@ export function readValue(
   const { store, counts } = state;
   if (isSystemKey(key)) return undefined;
   let value: Uint8Array | undefined;
-  if (time === undefined && !counts.mayHavePagedStrings) value = store.getSync(key);
+  const hasTime = time !== undefined && counts.mayHaveDeadlines;
+  if (!hasTime && !counts.mayHavePagedStrings) value = store.getSync(key);
   else {
     const found = locate(store, key);
-    const mayExpire = found && time && key.length <= MAX_OWNED_KEY_BYTES;
+    const mayExpire = found && hasTime && key.length <= MAX_OWNED_KEY_BYTES;
     const record = mayExpire ? store.getEntry(lifetimeLookupKey(key)) : undefined;
     value = entryOf(state, key, found, record, time).value;
   }
