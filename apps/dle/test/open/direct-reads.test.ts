@@ -268,3 +268,16 @@ it('thousands of keys at their deadline hold up no range without them', async ()
     await expect(late).rejects.toMatchObject({ code: 'DLE_TIMEOUT' });
   });
 });
+
+it('a busy process that has no key index yet waits only a moment for a stopped holder', async () => {
+  const directory = newDirectory();
+  const holder = await Program.start(directory, OBEY);
+  const fill = 'Array.from({ length: 10_000 }, (_, n) => ({ put: part + "/" + n, value: "v" }))';
+  await holder.asker()(
+    `(async () => { for (let part = 0; part < 40; part++) await db.txn({ do: ${fill} }); })()`,
+  );
+  const db = await opened(directory);
+  await whileStopped(holder, async () => {
+    for (let n = 0; n < 2_000; n++) expect(String(await db.get(`7/${n}`))).toBe('v');
+  });
+}, 60_000);

@@ -11,8 +11,8 @@ const CHECK_MS = 1_000;
 /** After this many checks without a read, it no longer follows the files. */
 const IDLE_CHECKS = 3;
 /**
- * The key index is loaded when the reads without it have taken a fair part of the time that this
- * needs: after one read for so many records, and at least after `MIN_READS`.
+ * Without a key index, a read searches each sorted file, which takes up to a millisecond. So after
+ * `MIN_READS`, the node is asked first. The index is loaded after one read for so many records.
  */
 const RECORDS_PER_READ = 1_000;
 const MIN_READS = 100;
@@ -112,7 +112,6 @@ class FileReader implements OpenFiles {
   current(): FileReads | undefined | Promise<FileReads | undefined> {
     const state = this.#state;
     if (state === undefined) return undefined;
-    if (state.reads >= this.#indexAt) this.#track(this.#loadIndex(state));
     const { follower } = state;
     try {
       if (!follower.isCurrent()) return this.#after(state, follower.catchUp());
@@ -122,6 +121,13 @@ class FileReader implements OpenFiles {
     // A loop of reads must let timers run.
     const turn = follower.slices.deliver(true);
     return turn === true ? this.#ifAllowed(state) : this.#after(state, turn);
+  }
+
+  prefersNode(): boolean {
+    const state = this.#state;
+    if (state === undefined || state.hasIndex || state.reads < MIN_READS) return false;
+    if (++state.reads >= this.#indexAt) this.#track(this.#loadIndex(state));
+    return !this.#options.isReadOnly;
   }
 
   release(): void {

@@ -26,6 +26,8 @@ export interface FileReads {
 export interface OpenFiles {
   /** Returns undefined if the node has to answer. */
   current(): FileReads | undefined | Promise<FileReads | undefined>;
+  /** Whether the node would answer this read sooner. The read then counts as one of the files. */
+  prefersNode(): boolean;
   /** Lets go of the files as soon as no range needs them. */
   release(): void;
   /** Also ends the ranges. */
@@ -55,10 +57,11 @@ export interface DirectReadsComponents {
 
 /**
  * The files are opened this long after the first read, in milliseconds. A short program has ended
- * by then, unless the node keeps it waiting.
+ * by then, unless the node keeps it waiting. Once they are open, no read waits longer for the node
+ * by choice.
  */
-const OPEN_AFTER_MS = 20;
-/** The time before the next attempt, if the files could not be opened or were of no use. */
+const PATIENCE_MS = 20;
+/** The time before the next attempt with files that were of no use, or with a slow node. */
 const RETRY_MS = 2_000;
 /** How often a read-only client opens the files for one read, if they keep being replaced. */
 const ATTEMPTS = 4;
@@ -78,6 +81,7 @@ export class DirectReads {
   #opening: Promise<void> | undefined;
   #cancelOpening: (() => void) | undefined;
   #retryAt = Number.NEGATIVE_INFINITY;
+  #avoidsNodeUntil = Number.NEGATIVE_INFINITY;
   #failure: DleError | undefined;
   #withdrawal = new AbortController();
   #isAlone = false;
@@ -90,6 +94,8 @@ export class DirectReads {
 
   /** Returns what `fromFiles` or `fromNode` does. */
   read<Result>(read: DirectRead<Result>): Result | Promise<Result> {
+    if (this.#files?.prefersNode() && this.#components.clock.now() >= this.#avoidsNodeUntil)
+      return this.#tryNode(read);
     const reads = this.isReadOnly ? this.whenOpen() : this.#files?.current();
     return reads instanceof Promise ? this.#readLater(reads, read) : this.#readFrom(reads, read);
   }
@@ -163,11 +169,34 @@ export class DirectReads {
     if (!this.isReadOnly) {
       if (this.#files !== undefined || this.#isClosed) return fromNode(signal);
       const { clock } = this.#components;
-      const delayMs = Math.max(OPEN_AFTER_MS, this.#retryAt - clock.now());
+      const delayMs = Math.max(PATIENCE_MS, this.#retryAt - clock.now());
       this.#cancelOpening ??= clock.setTimer(() => void this.#open(), delayMs);
     }
-    const withdrawn = this.#withdrawal.signal;
-    return withSignals([signal, withdrawn], fromNode).catch((thrown: unknown) => {
+    return this.#untilWithdrawn(read);
+  }
+
+  /** Asks the node, and turns to the files if it gives no answer for `PATIENCE_MS`. */
+  async #tryNode<Result>(read: DirectRead<Result>): Promise<Result> {
+    const { clock } = this.#components;
+    let hasEnded = false;
+    const giveUp = (): void => {
+      if (hasEnded) return;
+      this.#avoidsNodeUntil = clock.now() + RETRY_MS;
+      this.#withdraw();
+    };
+    // If this process was busy, the answer may be waiting in the socket.
+    const cancel = clock.setTimer(() => clock.defer(giveUp), PATIENCE_MS);
+    try {
+      return await this.#untilWithdrawn(read);
+    } finally {
+      hasEnded = true;
+      cancel();
+    }
+  }
+
+  #untilWithdrawn<Result>(read: DirectRead<Result>): Promise<Result> {
+    const { signal, fromNode } = read;
+    return withSignals([signal, this.#withdrawal.signal], fromNode).catch((thrown: unknown) => {
       if (!isDleError(thrown, 'DLE_ABORTED') || signal?.aborted) throw thrown;
       return this.read(read);
     });
