@@ -7,7 +7,7 @@ import { createConnection } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { type Client, connect, createNode, open } from '../../dist/index.js';
+import { type Client, connect, createNode, LogStore, open } from '../../dist/index.js';
 import { newDirectory, OBEY, opened, Program, whileStopped } from './support.js';
 
 function openFiles(pid: number): string[] {
@@ -281,3 +281,25 @@ it('a busy process that has no key index yet waits only a moment for a stopped h
     for (let n = 0; n < 2_000; n++) expect(String(await db.get(`7/${n}`))).toBe('v');
   });
 }, 60_000);
+
+it('a call with thousands of lookups waits for the key index', async () => {
+  const directory = newDirectory();
+  const definition = { key: ['id'], indexes: { byGroup: ['group'] } } as const;
+  {
+    await using db = await open(directory);
+    const users = await db.table('users', definition);
+    await db.transact((tx) => {
+      for (let id = 0; id < 3_000; id++) void tx.put(users, { id, group: 1 });
+    });
+  }
+  const keys = Array.from({ length: 3_000 }, (_, id) => id);
+  for (const call of ['getMany', 'range']) {
+    await using db = await open(directory, { readOnly: true });
+    const users = await db.table('users', definition);
+    using opens = vi.spyOn(LogStore, 'open');
+    const read =
+      call === 'range' ? Array.fromAsync(users.by.byGroup.range([1])) : users.getMany(keys);
+    expect(await read).toHaveLength(3_000);
+    expect(opens.mock.settledResults).toMatchObject([{ type: 'fulfilled' }]);
+  }
+});

@@ -12,7 +12,8 @@ const CHECK_MS = 1_000;
 const IDLE_CHECKS = 3;
 /**
  * Without a key index, a read searches each sorted file, which takes up to a millisecond. So after
- * `MIN_READS`, the node is asked first. The index is loaded after one read for so many records.
+ * `MIN_READS`, the node is asked first. The index is loaded after one read for so many records, and
+ * before a single call with that many lookups.
  */
 const RECORDS_PER_READ = 1_000;
 const MIN_READS = 100;
@@ -75,8 +76,11 @@ class FileReader implements OpenFiles {
   readonly #ending = new AbortController();
   readonly #endsRanges = Promise.withResolvers<void>();
   #state: FileState | undefined;
-  /** The number of reads at which the key index is loaded. */
+  /** The number of keys that were looked up. A range counts as one. */
+  #reads = 0;
+  /** Beyond this number of reads, the key index is loaded. */
   #indexAt = MIN_READS;
+  #loading: Promise<void> | undefined;
   /** The loading of the key index, and the closing of states. */
   readonly #tasks = new Set<Promise<void>>();
   #cancelCheck: () => void = () => {};
@@ -109,9 +113,20 @@ class FileReader implements OpenFiles {
     this.#options = options;
   }
 
-  current(): FileReads | undefined | Promise<FileReads | undefined> {
+  prefersNode(lookups: number): boolean {
+    const state = this.#state;
+    // A range without a limit is usually short.
+    this.#reads += Math.min(lookups, MIN_READS);
+    if (state === undefined || state.hasIndex || this.#reads < MIN_READS) return false;
+    if (this.#reads > this.#indexAt) void this.#loadIndex();
+    return !this.#options.isReadOnly;
+  }
+
+  current(lookups: number): FileReads | undefined | Promise<FileReads | undefined> {
     const state = this.#state;
     if (state === undefined) return undefined;
+    if (!state.hasIndex && lookups > this.#indexAt)
+      return this.#loadIndex().then(() => this.current(0));
     const { follower } = state;
     try {
       if (!follower.isCurrent()) return this.#after(state, follower.catchUp());
@@ -121,13 +136,6 @@ class FileReader implements OpenFiles {
     // A loop of reads must let timers run.
     const turn = follower.slices.deliver(true);
     return turn === true ? this.#ifAllowed(state) : this.#after(state, turn);
-  }
-
-  prefersNode(): boolean {
-    const state = this.#state;
-    if (state === undefined || state.hasIndex || state.reads < MIN_READS) return false;
-    if (++state.reads >= this.#indexAt) this.#track(this.#loadIndex(state));
-    return !this.#options.isReadOnly;
   }
 
   release(): void {
@@ -149,7 +157,7 @@ class FileReader implements OpenFiles {
     following: boolean | Promise<boolean>,
   ): Promise<FileReads | undefined> {
     const hasFollowed = await Promise.resolve(following).catch(() => false);
-    if (state !== this.#state) return this.current();
+    if (state !== this.#state) return this.current(0);
     return hasFollowed ? this.#ifAllowed(state) : this.#end();
   }
 
@@ -182,11 +190,16 @@ class FileReader implements OpenFiles {
     }
   }
 
+  #loadIndex(): Promise<void> {
+    this.#loading ??= this.#track(this.#replaceState().finally(() => (this.#loading = undefined)));
+    return this.#loading;
+  }
+
   /** After a failure, the reads go on without an index, and the next attempt waits twice as long. */
-  async #loadIndex(old: FileState): Promise<void> {
-    this.#indexAt = Number.POSITIVE_INFINITY;
+  async #replaceState(): Promise<void> {
+    const old = this.#state!;
     const state = await this.#openState(true).catch(() => undefined);
-    if (state === undefined) this.#indexAt = 2 * old.reads;
+    if (state === undefined) this.#indexAt = 2 * Math.max(this.#reads, this.#indexAt);
     else if (this.#state === undefined) this.#retire(state);
     else {
       this.#state = state;
@@ -202,7 +215,7 @@ class FileReader implements OpenFiles {
 
   async #check(readsBefore: number, idleChecksBefore: number): Promise<void> {
     const state = this.#state!;
-    const { reads, hasRanges, follower } = state;
+    const [reads, { hasRanges, follower }] = [this.#reads, state];
     const idleChecks = reads === readsBefore && !hasRanges ? idleChecksBefore + 1 : 0;
     const goingOn =
       idleChecks < IDLE_CHECKS
@@ -226,11 +239,12 @@ class FileReader implements OpenFiles {
   }
 
   #retire(state: FileState): void {
-    this.#track(state.close(this.#endsRanges.promise));
+    void this.#track(state.close(this.#endsRanges.promise));
   }
 
-  #track(task: Promise<void>): void {
+  #track(task: Promise<void>): Promise<void> {
     this.#tasks.add(task);
     void task.then(() => this.#tasks.delete(task));
+    return task;
   }
 }

@@ -59,8 +59,6 @@ export class FileState implements FileReads {
   readonly counts: RecordKinds;
   readonly follower: NodeFollower;
   readonly hasIndex: boolean;
-  /** The number of keys and ranges that were asked for. */
-  reads = 0;
   readonly #components: FileStateComponents;
   readonly #log: CommittedLog;
   readonly #time: ReaderTime;
@@ -126,7 +124,6 @@ export class FileState implements FileReads {
   }
 
   get(key: Uint8Array): StoredBytes | undefined | AskNode {
-    this.reads++;
     try {
       return asStored(readValue(this, key, this.#time));
     } catch (thrown) {
@@ -135,7 +132,6 @@ export class FileState implements FileReads {
   }
 
   read(keys: readonly Uint8Array[]): ReadResult | AskNode {
-    this.reads += keys.length;
     try {
       const found = readEntries(this, keys, this.#timeIfNeeded);
       const entries = found.map(({ value, revision, ttlMs }) => ({
@@ -151,7 +147,6 @@ export class FileState implements FileReads {
 
   pages({ control, raw }: Envelope, isSettled: boolean): FilePages | AskNode {
     const { store, counts } = this;
-    this.reads++;
     try {
       const request = parseRequest(control, joined(raw)) as RangeRequest;
       const expiredAt = this.#timeIfNeeded?.expiredAt(request.range, isSettled);

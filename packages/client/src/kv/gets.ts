@@ -88,6 +88,7 @@ export class Gets {
     const value = files.read({
       fromFiles: (reads) => reads.get(key),
       fromNode: (own) => this.#ask(key, level, timeoutMs, own),
+      lookups: 1,
       signal,
       starts: this.#calls.components.readStarts,
     });

@@ -34,6 +34,8 @@ export interface PagesCall<P extends Page> {
   readonly parse: (reply: Reply) => P;
   /** Set if the files of a directory may be read in place of the node. */
   readonly files?: DirectReads | undefined;
+  /** How many keys it may look up one by one. Default 1. */
+  readonly lookups?: number | undefined;
 }
 
 /** Maximum size of the entries in a page, in bytes. */
@@ -131,11 +133,12 @@ export class Pages<P extends Page> implements Source<P> {
   }
 
   #first(): FirstPage<P> | Promise<FirstPage<P>> {
-    const { files, signal } = this.#call;
+    const { files, signal, lookups = 1 } = this.#call;
     if (files === undefined) return firstOfNode(this.#components, this.#call, signal);
     return files.read({
       fromFiles: (reads) => this.#firstOfFiles(reads, false),
       fromNode: (own) => this.#firstOfNodeAlone(files, own),
+      lookups,
       signal,
       starts: this.#components.readStarts,
     }) as FirstPage<P> | Promise<FirstPage<P>>;
@@ -147,7 +150,8 @@ export class Pages<P extends Page> implements Source<P> {
     signal: AbortSignal | undefined,
   ): Promise<FirstPage<P>> {
     const ofNode = await firstOfNode(this.#components, this.#call, signal);
-    const reads = ofNode.page.cursor === undefined ? undefined : await files.whenOpen();
+    const { lookups = 1 } = this.#call;
+    const reads = ofNode.page.cursor === undefined ? undefined : await files.whenOpen(lookups);
     try {
       const ofFiles = reads === undefined ? ASK_NODE : this.#firstOfFiles(reads, true);
       if (ofFiles === ASK_NODE) return ofNode;

@@ -135,6 +135,7 @@ class RangeChunks implements Source<Chunk<KeyEntry>>, Chunk<KeyEntry> {
     return new Pages(calls.components, {
       name: 'range',
       files: calls.files(level, signal),
+      lookups: links ? (limit ?? Number.POSITIVE_INFINITY) : prefixes?.length,
       route: calls.route(level),
       timeoutMs: calls.timeout(options),
       signal,

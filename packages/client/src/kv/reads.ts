@@ -52,6 +52,7 @@ export async function readEntries(
   const { index: asOf, entries } = await (files?.read({
     fromFiles: (reads) => reads.read(keys),
     fromNode: ask,
+    lookups: keys.length,
     signal,
     starts: calls.components.readStarts,
   }) ?? ask(signal));

@@ -24,10 +24,10 @@ export interface FileReads {
 
 /** The open files of a node. */
 export interface OpenFiles {
+  /** To be called for each read. Returns whether the node would answer it sooner. */
+  prefersNode(lookups: number): boolean;
   /** Returns undefined if the node has to answer. */
-  current(): FileReads | undefined | Promise<FileReads | undefined>;
-  /** Whether the node would answer this read sooner. The read then counts as one of the files. */
-  prefersNode(): boolean;
+  current(lookups: number): FileReads | undefined | Promise<FileReads | undefined>;
   /** Lets go of the files as soon as no range needs them. */
   release(): void;
   /** Also ends the ranges. */
@@ -44,6 +44,8 @@ interface FileEvents {
 interface DirectRead<Result> {
   readonly fromFiles: (reads: FileReads) => Result | AskNode;
   readonly fromNode: (signal: AbortSignal | undefined) => Promise<Result>;
+  /** How many keys it may look up one by one. */
+  readonly lookups: number;
   /** That of the caller. */
   readonly signal: AbortSignal | undefined;
   readonly starts: ReadStarts;
@@ -94,18 +96,23 @@ export class DirectReads {
 
   /** Returns what `fromFiles` or `fromNode` does. */
   read<Result>(read: DirectRead<Result>): Result | Promise<Result> {
-    if (this.#files?.prefersNode() && this.#components.clock.now() >= this.#avoidsNodeUntil)
+    const { lookups } = read;
+    if (this.#files?.prefersNode(lookups) && this.#components.clock.now() >= this.#avoidsNodeUntil)
       return this.#tryNode(read);
-    const reads = this.isReadOnly ? this.whenOpen() : this.#files?.current();
+    const reads = this.isReadOnly ? this.whenOpen(lookups) : this.#files?.current(lookups);
     return reads instanceof Promise ? this.#readLater(reads, read) : this.#readFrom(reads, read);
   }
 
   /** Opens the files at once if necessary. Returns undefined if the node has to answer. */
-  whenOpen(attempts: number = ATTEMPTS): FileReads | undefined | Promise<FileReads | undefined> {
+  whenOpen(
+    lookups: number,
+    attempts: number = ATTEMPTS,
+  ): FileReads | undefined | Promise<FileReads | undefined> {
     const files = this.#files;
     const again = (reads?: FileReads) =>
-      reads ?? (files !== this.#files && attempts > 1 ? this.whenOpen(attempts - 1) : undefined);
-    const reads = files?.current();
+      reads ??
+      (files !== this.#files && attempts > 1 ? this.whenOpen(lookups, attempts - 1) : undefined);
+    const reads = files?.current(lookups);
     if (reads instanceof Promise) return reads.then(again);
     if (files !== undefined) return again(reads);
     return this.#mayOpen ? this.#open().then(() => again()) : undefined;
@@ -114,7 +121,7 @@ export class DirectReads {
   /** Opens the files of a read-only client. @throws DleError why that is impossible */
   async open(): Promise<void> {
     this.#retryAt = Number.NEGATIVE_INFINITY;
-    await this.whenOpen();
+    await this.whenOpen(0);
     if (this.#files === undefined && this.#failure !== undefined) throw this.#failure;
   }
 
