@@ -42,10 +42,9 @@ export const METERS: Readonly<Record<MeterName, Meter>> = {
     const stop = promiseHooks.onInit(() => {
       const [, ...sites] = getCallSites(FRAMES, { sourceMap: false });
       const site = sites.find(({ scriptName }) => scriptName.startsWith('file:'));
-      if (site !== undefined && isOwn(site.scriptName))
-        {
- add(tally, moduleAt(site.scriptName, 'line', site.lineNumber), site.functionName, 1);
-}
+      if (site !== undefined && isOwn(site.scriptName)) {
+        add(tally, moduleAt(site.scriptName, 'line', site.lineNumber), site.functionName, 1);
+      }
     });
     return async () => {
       stop();
