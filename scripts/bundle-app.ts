@@ -21,7 +21,8 @@ export const SERVER_THREADS = {
 export interface Loader {
   file: string;
   source: string;
-  entry: string;
+  /** the entry that it requires, if that has another name in the bundle */
+  entry?: string;
 }
 
 export interface App {
@@ -79,7 +80,7 @@ export async function bundleApp(app: App) {
   writeGuards(target);
   for (const { file, source, entry } of loaders) {
     const code = readFileSync(join(folder, source), 'utf8')
-      .replace(/require\('.*'\)/, `require('./${entry}.js')`)
+      .replace(/require\('.*'\)/, (call) => (entry ? `require('./${entry}.js')` : call))
       .replace(/^\/\/# sourceMappingURL=.*/m, '');
     writeFileSync(join(target, file), code);
   }

@@ -28,10 +28,7 @@ const INNER_ENTRIES = {
   ...SERVER_THREADS,
   'lock-watchdog': `${PACKAGES}/client/dist/cli/lock-watchdog.js`,
 };
-const LOADERS = [
-  { file: 'load-server.cjs', source: 'dist/modules/load-server.cjs', entry: 'embedded-server' },
-  { file: 'load-reader.cjs', source: 'dist/modules/load-reader.cjs', entry: 'embedded-reader' },
-];
+const LOADERS = [{ file: 'load-parts.cjs', source: 'dist/modules/load-parts.cjs' }];
 
 /**
  * The files that the entries share, from the bottom up. Each has the modules of some packages,
@@ -42,10 +39,10 @@ const GROUPS = Object.entries({
   common:
     /\/packages\/common\/dist\/|\/node_modules\/msgpackr\/|@oxc-project|\/modules\/open\/names-nodes\.js/,
   client: /\/packages\/(?:net|protocol|client)\/dist\/(?!cli\/)|\/modules\/open\/place\.js/,
-  // What loads the server at its first use.
-  node: /\/modules\/(?:node|on-demand)\.js/,
   storage: /\/packages\/storage\/dist\/(?!cli\/|sharing\/|background\/background-worker)/,
   sharing: /\/packages\/storage\/dist\/sharing\//,
+  // What starts a node, and loads the server for that.
+  node: /\/modules\/(?:node|on-demand|open\/directory-(?:nodes|client))\.js/,
   'cli-kit': /\/packages\/cli-kit\/dist\//,
   // A process that reads the files of a directory needs these parts of Raft and of the server.
   'raft-entries': /\/packages\/raft\/dist\/(?:log\/log-batch|log\/configuration-codec)\.js/,

@@ -1,18 +1,17 @@
 /* The parts of the package that are loaded at their first use. */
 import { DleError } from '@dle/common';
-import loadReader from './load-reader.cjs';
-import loadServer from './load-server.cjs';
+import parts from './load-parts.cjs';
 
 export function withServer<Result>(
-  use: (server: ReturnType<typeof loadServer>) => Promise<Result>,
+  use: (server: ReturnType<typeof parts.server>) => Promise<Result>,
 ): Promise<Result> {
-  return withPart(loadServer, 'embedded-server.js', use);
+  return withPart(parts.server, 'embedded-server.js', use);
 }
 
 export function withReader<Result>(
-  use: (reader: ReturnType<typeof loadReader>) => Promise<Result>,
+  use: (reader: ReturnType<typeof parts.reader>) => Promise<Result>,
 ): Promise<Result> {
-  return withPart(loadReader, 'embedded-reader.js', use);
+  return withPart(parts.reader, 'embedded-reader.js', use);
 }
 
 /** Calls `use` with a part: at once if `require` can load it, and else after an `import()`. */
