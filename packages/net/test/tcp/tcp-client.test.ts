@@ -108,7 +108,10 @@ describe('addresses', () => {
   test.each(['127.0.0.1', '::1'])(
     'localhost finds a server that listens at %s only',
     async (host) => {
-      const { port } = await startServer({ host });
+      // Another program could have a port of this number at the other address.
+      const { port, server } = await startServer({ host: host === '::1' ? '127.0.0.1' : '::1' });
+      await startServer({ host, port });
+      await server.close();
       const rpc = await makeClient([`localhost:${port}`]).connect();
       expect((await rpc.request({ n: 1 })).control).toEqual({ n: 1 });
     },
