@@ -257,6 +257,12 @@ export class Log {
     this.#writer.space.noteSegment(segment);
   }
 
+  /** For a read-only log: `segment` has got a hint file, or compaction has replaced it. @internal */
+  followPast(segment: number): void {
+    const place = this.#withoutCheckpoint.findIndex(({ id }) => id === segment);
+    if (place >= 0) this.#withoutCheckpoint.splice(place, 1);
+  }
+
   get counters(): { segments: number; bytes: number; flushes: number; frames: number } {
     const { space, rounds, accepted } = this.#writer;
     return { segments: space.segments, bytes: space.bytes, flushes: rounds, frames: accepted };
@@ -518,8 +524,6 @@ export class Log {
    * space.
    */
   forgetFile(segment: number): Promise<void> {
-    const place = this.#withoutCheckpoint.findIndex(({ id }) => id === segment);
-    if (place >= 0) this.#withoutCheckpoint.splice(place, 1);
     return this.#files.forget(segment);
   }
 

@@ -65,7 +65,7 @@ export class FileFollower {
     if (!(await readLog(names))) return false;
     // A restored store has other files with the same names.
     if (!isAtItsPath(this.#vfs.source, files.get(log.lastSegment))) return false;
-    for (const segment of log.withoutCheckpoint) {
+    for (const segment of [...log.withoutCheckpoint]) {
       const isNew = !this.#examined.has(segment) && names.has(hintFileName(segment.id));
       if (isNew) this.#addHintFile(segment);
     }
@@ -95,6 +95,7 @@ export class FileFollower {
     if (!isOwn || header?.segmentBytes !== files.get(id).size()) return;
     catalog.change([{ id, kind: 'log', run: 0, header }]);
     ordered.hintFileBuilt(id);
+    log.followPast(id);
   }
 
   /** Replaces the files that compaction has removed by the sorted tables of `manifest`. */
@@ -129,6 +130,7 @@ export class FileFollower {
     manifestWriter.adopt(manifest);
     for (const input of inputs) {
       if (!catalog.files.some(({ id }) => id === input.id)) ordered.hintFileBuilt(input.id);
+      log.followPast(input.id);
     }
     catalog.change([], new Set(inputs));
     return true;
