@@ -24,7 +24,7 @@ async function setUp(copiesOnWrite = false) {
   onTestFinished(() => store.close());
   const log = new RaftLog(store);
   await log.bootstrap(firstConfiguration('cluster', [MEMBER], 10));
-  const events = { isAlone: () => false, ended: () => {} };
+  const events = { isAlone: () => false, ended: () => {}, folder: { isInPlace: () => true } };
   const place = { directory: '/data', nodeFolder: FOLDER, isReadOnly: false };
   const files = (await openFiles(
     { ...components, ...events, vfs: vfs.ofReader(systemClock) },
@@ -33,7 +33,7 @@ async function setUp(copiesOnWrite = false) {
   onTestFinished(() => files.close());
   /** Returns those of `keys` that the reader finds, or undefined if it leaves that to the node. */
   const found = async (...keys: string[]) => {
-    const reads = await files.current();
+    const reads = await files.current(keys.length);
     return reads && keys.filter((key) => reads.get(toBytes(key)) !== undefined);
   };
   const flushed = () => store.log.whenFlushed(store.log.accepted);
