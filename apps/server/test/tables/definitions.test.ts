@@ -2,7 +2,8 @@ import type { Client } from '@dle/client';
 import { silentLogger } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import { expect, it } from 'vitest';
-import { INVALID, ISSUES, issue, keysOf, start, WHOLE } from './support.js';
+import { z } from 'zod';
+import { INVALID, ISSUES, Issue, issue, keysOf, start, WHOLE } from './support.js';
 
 onVirtualTime();
 
@@ -60,6 +61,48 @@ it('a build survives a kill, writes no record, and reads wait for it', async () 
   const records = await Array.fromAsync(db.range({ prefix: 'table/issues/record/' }));
   expect(records.filter((one) => one.revision > revision)).toEqual([]);
   expect(await keysOf(db, 'table/issues/build/')).toEqual([]);
+});
+
+const RANKED = {
+  ...ISSUES,
+  schema: Issue.extend({ rank: z.int().default(3) }),
+  indexes: { rank: ['rank'], both: ['status', 'rank'] },
+} as const;
+
+it('a new index has the older records under the default that their reads show', async () => {
+  const { cluster, issues } = await startFilled();
+  await issues.put(issue(0), { ttlMs: 60_000 });
+  const ranked = await cluster.newClient().table('issues', RANKED);
+  await ranked.put({ ...issue(1), rank: 1 });
+  const counts = () => Promise.all([ranked.by.rank.count([3]), ranked.by.both.count(['open', 3])]);
+  expect(await counts()).toEqual([RECORDS - 1, RECORDS - 1]);
+  await world.sleep(61_000);
+  expect(await counts()).toEqual([RECORDS - 2, RECORDS - 2]);
+  for (const name of ['rank', 'both', 'status', 'slug']) {
+    expect(await ranked.verify(name)).toMatchObject(WHOLE);
+  }
+
+  await issues.insert(issue(RECORDS));
+  expect(await ranked.verify('rank')).toMatchObject({ missing: 1 });
+  await ranked.rebuild('rank');
+  expect(await counts()).toEqual([RECORDS - 1, RECORDS - 1]);
+});
+
+it('a new unique index stores a generated default once, and names a record with a taken one', async () => {
+  const { cluster, issues } = await start();
+  const db = cluster.newClient({ logger: silentLogger });
+  for (const id of [1, 2]) await issues.insert(issue(id));
+  let last = 0;
+  const schema = Issue.extend({ code: z.int().default(() => ++last), rank: z.int().default(3) });
+  const unique = { code: ['code'], rank: ['rank'] } as const;
+  const coded = await db.table('issues', { schema, key: ['org', 'id'], unique });
+  const { items } = await coded.by.code.page();
+  expect(items).toEqual(await Array.fromAsync(coded.range()));
+  expect(items).toHaveLength(2);
+  await expect(coded.by.rank.get(3)).rejects.toMatchObject({
+    code: 'DLE_DUPLICATE',
+    message: expect.stringContaining("the record [ 'a', 2 ]"),
+  });
 });
 
 it('a unique index over duplicates names them, and is built once they are mended', async () => {

@@ -13,6 +13,7 @@ import {
   withState,
 } from './definition.js';
 import { type Batch, type Checked, checkEntries, checkRecords, readBatch } from './index-checks.js';
+import { RecordWrites } from './record-writes.js';
 import type { StoredTable } from './stored-table.js';
 
 /** A build that another process has not advanced for this time is continued, in milliseconds. */
@@ -48,12 +49,14 @@ interface Progress {
 
 /** Builds, checks and drops the indexes of a table, in batches beside its writes. */
 export class IndexBuilds {
+  readonly writes: RecordWrites;
   readonly #table: StoredTable;
   readonly #running = new Map<string, Promise<void>>();
   readonly #listeners = new Set<(status: IndexStatus) => void>();
 
   constructor(table: StoredTable) {
     this.#table = table;
+    this.writes = new RecordWrites(table, (name, limits) => this.ready(name, limits));
   }
 
   /** Builds the given indexes that are not whole yet, in the background. */
@@ -115,11 +118,11 @@ export class IndexBuilds {
 
   /** Compares an index with the records, and makes it right if `repairs`. */
   async check(name: string, repairs: boolean, limits: CallLimits): Promise<IndexReport> {
-    const table = this.#table;
+    const [table, { writes }] = [this.#table, this];
     const all = async (check: typeof checkRecords): Promise<Checked> => {
       let sum: Checked = { last: undefined, keys: 0, faults: 0, duplicates: [] };
       for (;;) {
-        const batch: Batch = { table, index: name, after: sum.last, repairs, limits };
+        const batch: Batch = { table, writes, index: name, after: sum.last, repairs, limits };
         const one = await this.#run((workspace) => check(workspace, batch), limits).catch(
           async (thrown: unknown) => {
             // The definition has changed under a read.
@@ -213,6 +216,7 @@ export class IndexBuilds {
     const after = before.after === undefined ? undefined : keyOf(keys.records + before.after);
     const found = await checkRecords(workspace, {
       table,
+      writes: this.writes,
       index: name,
       after,
       repairs: true,

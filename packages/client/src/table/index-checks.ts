@@ -7,6 +7,7 @@ import type { CallLimits } from '../base/client-options.js';
 import { readPages } from '../kv/ranges.js';
 import type { Cell, Workspace } from '../kv/workspace.js';
 import { type IndexDefinition, isExclusive } from './definition.js';
+import type { RecordWrites } from './record-writes.js';
 import type { StoredTable } from './stored-table.js';
 import { decodeTuple } from './tuples.js';
 
@@ -26,6 +27,7 @@ export interface Checked {
 
 export interface Batch {
   readonly table: StoredTable;
+  readonly writes: RecordWrites;
   readonly index: string;
   readonly after: Uint8Array | undefined;
   readonly repairs: boolean;
@@ -55,7 +57,8 @@ export function cellOf(workspace: Workspace, { key, value, revision }: KeyEntry)
 
 /**
  * Finds the records that lack their entry. Only these are tested at the commit: writers maintain
- * the entries of all others.
+ * the entries of all others. A record that reads show with a default in an indexed field lacks its
+ * entry too. It gets that default stored, because other programs may have other schemas.
  */
 export async function checkRecords(workspace: Workspace, batch: Batch): Promise<Checked> {
   const { table } = batch;
@@ -63,14 +66,20 @@ export async function checkRecords(workspace: Workspace, batch: Batch): Promise<
   const index = table.indexIn(definition, batch.index);
   const found = await readBatch(batch, table.keys.records);
   const skipped = Buffer.byteLength(table.keys.records);
+  const incomplete: Cell[] = [];
   const expected = found.flatMap((one) => {
+    const record = one.value && table.records.decodeIfRecord(one.value);
+    if (record !== undefined && table.records.completed(record, index.fields) !== undefined) {
+      incomplete.push(workspace.cell(one.key));
+      return [];
+    }
     const cell = cellOf(workspace, one);
-    const entry = expectedEntry(table, cell, index);
+    const entry = naming(table, cell, () => expectedEntry(table, cell, index));
     if (entry === undefined) return [];
     return { cell, link: cell.key.subarray(skipped), ...entry, entry: workspace.cell(entry.key) };
   });
   await Promise.all(expected.map(({ entry }) => workspace.load(entry)));
-  let faults = 0;
+  let faults = incomplete.length;
   const duplicates: string[] = [];
   for (const { cell, link, entry, isExclusive } of expected) {
     const stored = entry.fact!.value;
@@ -83,6 +92,14 @@ export async function checkRecords(workspace: Workspace, batch: Batch): Promise<
     }
     faults++;
     if (batch.repairs) entry.put(link, { as: cell.key });
+  }
+  if (batch.repairs) {
+    // New entries need the time to live of their record, which a range does not tell.
+    await Promise.all(incomplete.map((cell) => workspace.load(cell)));
+    for (const cell of incomplete) {
+      const place = { key: toText(cell.key.subarray(skipped))!, cell };
+      naming(table, cell, () => batch.writes.complete(workspace, place, index.fields));
+    }
   }
   return { last: found.at(-1)?.key, keys: found.length, faults, duplicates };
 }
@@ -117,24 +134,29 @@ export async function checkEntries(workspace: Workspace, batch: Batch): Promise<
   return { last: found.at(-1)?.key, keys: found.length, faults, duplicates: [] };
 }
 
-/** @throws DleError that names a record which does not fit into the index */
+/** @throws DleError if the record does not fit into the index */
 function expectedEntry(
   { keys, records, given }: StoredTable,
   cell: Cell,
   index: IndexDefinition,
 ): { readonly key: Uint8Array; readonly isExclusive: boolean } | undefined {
   const { value } = cell.fact!;
+  const record = value && records.decode(cell.key, value);
+  const entry = record && keys.entryOf(record, index, given.key);
+  if (entry === undefined) return undefined;
+  const key = keys.bytesOf(entry, `an entry of "${index.name}"`);
+  return { key, isExclusive: isExclusive(record!, index) };
+}
+
+/** Adds the key of a record to an error of `work`. */
+function naming<Result>({ keys }: StoredTable, cell: Cell, work: () => Result): Result {
   try {
-    const record = value && records.decode(cell.key, value);
-    const entry = record && keys.entryOf(record, index, given.key);
-    if (entry === undefined) return undefined;
-    const key = keys.bytesOf(entry, `an entry of "${index.name}"`);
-    return { key, isExclusive: isExclusive(record!, index) };
+    return work();
   } catch (cause) {
     cell.read();
-    const { code, message } = DleError.from(cause);
+    const { code, message, details } = DleError.from(cause);
     const name = describeKey(cell.key.subarray(Buffer.byteLength(keys.records)));
-    throw new DleError(code, `${message}. Change or delete the record ${name}`, { cause });
+    throw new DleError(code, `${message}. Change or delete the record ${name}`, { cause, details });
   }
 }
 

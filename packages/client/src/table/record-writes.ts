@@ -2,15 +2,18 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { concatBytes, DELETE_KEY, DleError, equalBytes } from '@dle/common';
 import type { Lifetime } from '@dle/protocol';
 import { keyOf, transientKeyOf } from '../base/bytes.js';
+import type { CallLimits } from '../base/client-options.js';
 import { ABSENT, ANY_REVISION, type Cell, type Workspace } from '../kv/workspace.js';
 import { type IndexDefinition, isExclusive } from './definition.js';
-import type { IndexBuilds } from './index-builds.js';
 import type { Checked, Fields } from './records.js';
 import type { StoredTable } from './stored-table.js';
 import { NULL_PART } from './tuples.js';
 
 /** The work of one call in a transaction. Its reads have begun. */
 type Step<Result> = () => Promise<Result>;
+
+/** Resolves when an index is whole. */
+type Ready = (index: string, limits: CallLimits) => Promise<void>;
 
 /** A record in a workspace. */
 interface Place {
@@ -23,12 +26,12 @@ interface Place {
 export class RecordWrites {
   readonly client: object;
   readonly #table: StoredTable;
-  readonly #builds: IndexBuilds;
+  readonly #ready: Ready;
 
-  constructor(table: StoredTable, builds: IndexBuilds) {
+  constructor(table: StoredTable, ready: Ready) {
     this.client = table.components.client;
     this.#table = table;
-    this.#builds = builds;
+    this.#ready = ready;
   }
 
   /** @throws DleError `DLE_INVALID_ARGUMENT` */
@@ -116,6 +119,13 @@ export class RecordWrites {
     return true;
   }
 
+  /** Stores the defaults of `fields` in a record whose cell is loaded. */
+  complete(workspace: Workspace, place: Place, fields: readonly string[]): void {
+    const before = this.#replaceable(place.cell);
+    const after = before && this.#table.records.completed(before, fields);
+    if (after !== undefined) this.#replace(workspace, place, before, after, 'keep');
+  }
+
   #getBy(workspace: Workspace, values: unknown, name: string): Step<Fields | undefined> {
     const table = this.#table;
     const { fields, isUnique } = table.indexIn(table.given, name);
@@ -128,7 +138,7 @@ export class RecordWrites {
     return async () => {
       // The commit then fails its test of the definition, and the next attempt has the whole index.
       if (table.indexIn(table.definitionIn(workspace), name).state !== 'ready') {
-        await this.#builds.ready(name, workspace.limits);
+        await this.#ready(name, workspace.limits);
       }
       await workspace.load(entry);
       const key = entry.read();

@@ -127,6 +127,15 @@ export class Records {
     return record;
   }
 
+  /** Returns `record` with the defaults of those `fields` that it lacks, if there are any. */
+  completed(record: Fields, fields: readonly string[]): Fields | undefined {
+    const lacking = fields.filter((name) => !Object.hasOwn(record, name));
+    if (lacking.length === 0) return undefined;
+    const read = this.withDefaults({ ...record });
+    const added = lacking.flatMap((name) => (read[name] === undefined ? [] : [[name, read[name]]]));
+    return added.length === 0 ? undefined : { ...record, ...Object.fromEntries(added) };
+  }
+
   #decode(value: Uint8Array): Fields {
     const record = this.#stored.decode(value as StoredBytes);
     if (isObject(record)) return record;

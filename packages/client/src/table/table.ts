@@ -22,7 +22,7 @@ import {
   type TableRangeOptions,
 } from './ordered-reads.js';
 import { RecordOrder } from './record-order.js';
-import { RecordWrites } from './record-writes.js';
+import type { RecordWrites } from './record-writes.js';
 import type { Checked, Fields } from './records.js';
 import type { StoredTable } from './stored-table.js';
 import { decodeTuple } from './tuples.js';
@@ -156,7 +156,7 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
 
   /** @internal */
   constructor(table: StoredTable, builds: IndexBuilds) {
-    const writes = new RecordWrites(table, builds);
+    const { writes } = builds;
     super(new OrderedReads(table, builds, undefined), writes, undefined);
     const { components, keys, records, given } = table;
     this.name = keys.name;
