@@ -204,6 +204,7 @@ export class DleNode {
       slowLog: services.slowLog,
       errorMapper: new ErrorMapper({
         self: options.id,
+        directory: data.directory,
         isHolder: isHolder(components),
         consensus: () => state.consensus,
         noticeDamage: (error) => state.parts.member?.repairs.report(error, 'read') === true,

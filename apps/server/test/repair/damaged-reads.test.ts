@@ -33,6 +33,16 @@ describe('a leader that cannot read some of its data and stays the leader', () =
   );
 });
 
+it('the only node says what to do about a damaged record', async () => {
+  cluster = await VirtualCluster.start(1);
+  await cluster.client.put('needle', NEEDLE);
+  cluster.damage(1, NEEDLE);
+  await expect(cluster.client.get('needle')).rejects.toMatchObject({
+    code: 'DLE_CORRUPT',
+    message: expect.stringContaining("restore a backup, or save the rest with 'dle repair /"),
+  });
+});
+
 describe('a dump that reaches a damaged record', () => {
   it.each([1, 3])('fails with that error in a cluster of %i', async (size) => {
     cluster = await VirtualCluster.start(size);

@@ -1,7 +1,7 @@
 import { DleError, type DleErrorCode } from '@dle/common';
 import { LEADER_HINT } from '@dle/protocol/internal';
 import { unavailable } from '../../base/shared/errors.js';
-import { isHintFileDamage } from '../data/damage.js';
+import { isHintFileDamage, withRepairAdvice } from '../data/damage.js';
 import type { Consensus } from '../raft/raft-runner.js';
 
 /** Field in the details of an error: the code of a failure that only the answering node has. */
@@ -17,6 +17,7 @@ const DISK_FAILURES: ReadonlySet<DleErrorCode> = new Set([
 export interface ErrorMapperComponents {
   /** Id of this node. */
   readonly self: number;
+  readonly directory: string;
   /** Whether the node is that of a directory, which the next holder replaces if it fails. */
   readonly isHolder?: boolean;
   readonly consensus: () => Consensus | undefined;
@@ -54,8 +55,12 @@ export class ErrorMapper {
     if (error.code === 'DLE_CLOSED' || isHintFileDamage(error)) {
       return unavailable('this node was briefly unavailable; try again', error);
     }
+    if (!isOwn) return error;
     // A cluster of one node has no other node to ask, so the client gets the failure itself.
-    if (!isOwn || this.#others().length === 0) return error;
+    if (this.#others().length === 0) {
+      const isInFile = error.code === 'DLE_CORRUPT' && error.details?.file !== undefined;
+      return isInFile ? withRepairAdvice(error, this.#components.directory) : error;
+    }
     const what =
       stopped === undefined
         ? `node ${self} cannot answer because its disk has failed`

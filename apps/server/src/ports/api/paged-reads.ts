@@ -168,7 +168,7 @@ export class PagedReads {
 function rangeLost(op: RangeRequest['op'], clientError: DleError, error: DleError): DleError {
   const { details, message } = clientError;
   const options = { cause: error, details: { [FAILURE_CODE]: error.code, ...details } };
-  const why = clientError === error ? `${error.code}: ${message}` : message;
+  const why = clientError.code === error.code ? `${error.code}: ${message}` : message;
   const what = `the ${op} cannot continue at this node, start it again: ${why}`;
   return new DleError('DLE_CURSOR_LOST', what, options);
 }
