@@ -19,7 +19,7 @@ async function connect() {
     const opening = Array.from({ length: CALLERS[1] }, () => CountingConnection.open(+place));
     return redisCalls(await Promise.all(opening), MEMBERS);
   }
-  const entry = pathToFileURL(join(build, 'apps/dle/dist/index.js')).href;
+  const entry = pathToFileURL(join(build, 'apps/dle/dist/modules/index.js')).href;
   const { open, json }: typeof import('@dle/dle') = await import(entry);
   return clientCalls(await open(place), json);
 }
