@@ -26,7 +26,7 @@ export {
 } from './commands/run-step.js';
 export { copyBytes } from './copy-bytes.js';
 export type { Keyspace } from './keyspace.js';
-export { isNativeKey } from './native-keys.js';
+export { isNativeKey, keysReadFor } from './native-keys.js';
 export { CLIENT_LEFT, drops, isDropped, STALE_MS, TWO_LEADERS } from './port/dropped.js';
 export { nodeInNumbers } from './port/node-numbers.js';
 export type { PeerRequestName } from './port/peer-request-words.js';

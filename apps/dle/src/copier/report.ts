@@ -41,7 +41,7 @@ export class Report {
   deleted = 0;
   /** The number of keys in databases that were not selected for the copy. */
   otherKeys = 0;
-  /** If the source is dle, the number of keys of its queues and machines, which are not copied. */
+  /** If the source is dle, the number of keys of its tables, queues and machines: none is copied. */
   nativeKeys = 0;
   /** The number of hashes in the source that have fields with their own expiry. */
   expiringFields = 0;
@@ -130,7 +130,10 @@ export class Report {
     add(this.deleted, 'deleted, which only the target had');
     add(this.gone, `expired or deleted during the ${target === 'dle' ? 'import' : 'export'}`);
     add(this.otherKeys, 'in other databases; a URL without a number copies all');
-    add(this.nativeKeys, 'of the queues and machines of dle left out; dle dump writes them');
+    add(
+      this.nativeKeys,
+      'of the tables, queues and machines of dle left out; dle dump writes them',
+    );
     add(this.expiringFields, 'with fields that expire in the source, and do not expire in dle');
     add(this.kept, `already in ${target}, and left unchanged; --replace overwrites them`);
     for (const [text, { count, keys: shown }] of this.#faults) {

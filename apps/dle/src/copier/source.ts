@@ -1,4 +1,4 @@
-import { isNativeKey } from '@dle/redis/internal';
+import { isNativeKey, keysReadFor } from '@dle/redis/internal';
 import type { Connection, Words } from './connection.js';
 import { BATCH_BYTES, BATCH_KEYS, deadlineOf, type Entry, without } from './entry.js';
 import { sendWithTtls } from './expiry.js';
@@ -46,15 +46,13 @@ export class Source {
   }
 
   /**
-   * Removes the keys of dle's own queues and machines from a list. Like `FLUSHDB`, the copier
-   * leaves them alone.
+   * Removes the keys of dle's own tables, queues and machines from a list. Like `FLUSHDB`, the
+   * copier leaves them alone.
    */
   async withoutNative(keys: Words): Promise<Words> {
     if (!this.#options.isDle || this.#server.database !== 0) return keys;
-    const alike = keys.filter((key) => /^(?:queue|machine)\//.test(key));
-    if (alike.length === 0) return keys;
-    const beside = (name: string) => alike.map((key) => key.replace(/[^/]*$/, name));
-    const asked = [...new Set([...alike, ...beside('id'), ...beside('unsaved')])];
+    const asked = [...new Set(keys.flatMap(keysReadFor))];
+    if (asked.length === 0) return keys;
     const replies = await this.#server.send(asked.map((key) => ['GETRANGE', key, '0', '1023']));
     const values = new Map(asked.map((key, at) => [key, replies[at]]));
     const read = (key: Uint8Array): Buffer | undefined => {

@@ -165,6 +165,8 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
     const path = join(folder, 'dump.rdb');
     await node.send(
       'SET queue/q/ready/00000000000000001 job',
+      'SET table/t/definition {"format":1,"key":["id"],"indexes":[]}',
+      'SET table/t/record/1 record',
       'SET queue/mine 1 EX 999',
       'SELECT 2',
       LONG_LIST,
@@ -172,7 +174,7 @@ describe.skipIf(!hasRedis())('what the copier copies (needs redis-server)', () =
     );
     expect(await copy(node.url, path, { dle: 'source' })).toMatchObject({
       copied: 3,
-      nativeKeys: 1,
+      nativeKeys: 3,
       isComplete: false,
     });
     await expectEqual((await startSource('--dir', folder)).url, node.url);

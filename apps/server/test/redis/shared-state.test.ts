@@ -142,6 +142,29 @@ it('FLUSHDB leaves queues and machines, and both flushes are logged', async () =
   ]);
 });
 
+it('FLUSHDB and SWAPDB leave tables whole, and FLUSHALL deletes them', async () => {
+  const { cluster, redis } = await startRedisCluster(1);
+  const definition = {
+    key: ['id'],
+    indexes: { city: ['city'] },
+    unique: { mail: ['mail'] },
+  } as const;
+  const users = await cluster.client.table('users', definition);
+  await users.put({ id: 1, city: 'Bern', mail: 'ada@example.com' });
+  await users.put({ id: 2, city: 'Bern', mail: 'bob@example.com' }, { ttlMs: 600_000 });
+  const native = await redis.keys('*');
+  expect(native).toHaveLength(7);
+  const own = ['table/users/page', 'table/7/definition', 'table/7/record/1', 'table/8/by/a/b'];
+  for (const command of [() => redis.flushdb(), () => redis.swapdb(0, 1)]) {
+    await redis.mset(...own.flatMap((key) => [key, 'cached']));
+    await command();
+    expect(await redis.keys('*')).toEqual(native);
+  }
+  expect((await users.by.city.page(['Bern'])).items).toHaveLength(2);
+  await redis.flushall();
+  expect(await redis.dbsize()).toBe(0);
+});
+
 it('INFO counts hits, misses and expired keys until CONFIG RESETSTAT', async () => {
   const { redis } = await startRedisCluster(1);
   const stats = async (): Promise<number[]> => {

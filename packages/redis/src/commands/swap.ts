@@ -36,7 +36,7 @@ function swap(words: Command, keyspace: Keyspace, to: Receiver): Replied {
     const values = inBoth(() => keyspace.get(key));
     if (inBoth(() => keyspace.isNative(key)).includes(true)) {
       if (values.includes(undefined)) continue;
-      const message = `SWAPDB would replace '${latin1(key)}', a key of a queue or machine of dle: delete it in the other database`;
+      const message = `SWAPDB would replace '${latin1(key)}', a key of a table, queue or machine of dle: delete it in the other database`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
     inBoth((side) => values[side] && keyspace.delete(key));

@@ -268,7 +268,8 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   /**
-   * Runs `FLUSHDB`. It spares queues and state machines, because cache libraries send it routinely.
+   * Runs `FLUSHDB`. It spares tables, queues and state machines, because cache libraries send it
+   * routinely.
    */
   clear(): void {
     this.requireFlush();
@@ -398,7 +399,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   #isNative(stored: Uint8Array): boolean {
     return isNativeKey(stored, (key) => {
       const { value, collection, lifetime } = this.keys.get(key) ?? {};
-      // A collection, or a key with a Redis expiry, cannot be a record of a queue or machine.
+      // A collection, or a key with a Redis expiry, cannot be one of dle's own.
       const expires = lifetime && 'due' in lifetime && lifetime.expiresAt !== undefined;
       return collection !== undefined || expires ? undefined : value;
     });
