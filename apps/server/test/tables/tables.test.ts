@@ -146,6 +146,25 @@ describe('a table', () => {
     await expect(issues.insert(issue(1))).rejects.toThrow('has been dropped');
   });
 
+  it('says how many records a clear has deleted before it failed', async () => {
+    const { cluster, db, issues } = await start();
+    await db.transact((tx) => {
+      for (let id = 0; id < 1_500; id++) tx.insert(issues, issue(id));
+    });
+    const stop = new AbortController();
+    const other = await cluster.newClient().table('issues', ISSUES);
+    const first = other.watch().next();
+    await world.sleep(100);
+    const failure = issues.clear([], { signal: stop.signal }).catch((thrown) => thrown);
+    await first;
+    await world.sleep(1);
+    stop.abort();
+    const { effect, details } = await failure;
+    expect(effect).toBe('unknown');
+    expect(details.deleted).toBeGreaterThan(0);
+    expect(await issues.count()).toBeLessThanOrEqual(1_500 - details.deleted);
+  });
+
   it('needs a role for its own prefix, whose reads follow no link out of it', async () => {
     const { cluster, db, issues } = await start();
     await issues.insert(issue(1));

@@ -67,7 +67,7 @@ export async function deleteInParts(
       from = boundsOf({ key: found.at(-1)!.key }, 'deleteRange').lt;
     }
   } catch (thrown) {
-    throw deleted === 0 || !isDleError(thrown) ? thrown : stoppedError(thrown, deleted);
+    throw afterDeletes(thrown, deleted, 'keys');
   }
   return writtenWith(revision, { deleted });
 }
@@ -93,8 +93,10 @@ async function nextEntries(
   return found;
 }
 
-function stoppedError(cause: DleError, deleted: number): DleError {
-  const message = `${deleted} keys are deleted, and the others are not: ${cause.message}`;
+/** Returns the error of a call that deletes in steps. After the first, the call has had an effect. */
+export function afterDeletes(cause: unknown, deleted: number, what: string): unknown {
+  if (deleted === 0 || !isDleError(cause)) return cause;
+  const message = `${deleted} ${what} are deleted, and the others are not: ${cause.message}`;
   const details = { ...cause.details, deleted };
   const { code, retryable } = cause;
   return new DleError(code, message, { cause, retryable, details, effect: 'unknown' });

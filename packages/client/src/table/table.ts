@@ -7,6 +7,7 @@ import {
 } from '../base/client-options.js';
 import { OneByOne } from '../base/one-by-one.js';
 import { type Written, writtenWith } from '../base/written.js';
+import { afterDeletes } from '../kv/range-deletes.js';
 import type { Transacted } from '../kv/transactor.js';
 import type { Workspace } from '../kv/workspace.js';
 import { lifetimeOf } from '../sessions/write-options.js';
@@ -262,12 +263,16 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
       });
       return { last: found.at(-1)?.key, count: removed.length };
     };
-    do {
-      const { result } = await components.calls.runWrite('table.clear', this.name, options, () =>
-        components.transactor.run(step, limits),
-      );
-      [deleted, after] = [deleted + result.count, result.last];
-    } while (after !== undefined);
+    try {
+      do {
+        const { result } = await components.calls.runWrite('table.clear', this.name, options, () =>
+          components.transactor.run(step, limits),
+        );
+        [deleted, after] = [deleted + result.count, result.last];
+      } while (after !== undefined);
+    } catch (thrown) {
+      throw afterDeletes(thrown, deleted, 'records');
+    }
     return deleted;
   }
 
