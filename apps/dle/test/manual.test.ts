@@ -61,6 +61,7 @@ const PACKAGES = {
   '@dle/server': 'apps/server',
   '@dle/storage': 'packages/storage',
   ioredis: 'apps/server/node_modules/ioredis',
+  zod: 'apps/server/node_modules/zod',
 };
 
 /** The ports in the pages: a cluster of three nodes, and nodes that the examples start. */

@@ -93,6 +93,13 @@ it('a running application goes from its directory to three nodes, and no call fa
 
   const first = await startServer(directory, 1, ports[0]!);
   expect(holderOf(directory)).toBe(first.pid);
+  let count = 0;
+  const restart = async (at: number): Promise<void> => {
+    const old = workers[at]!;
+    workers[at] = await Program.start(cluster, code);
+    count += await stop(old);
+  };
+  await restart(0);
   for (const id of [2, 3]) {
     await startServer(newDirectory(), id, ports[id - 1]!, '--join');
     const add = `dle member add ${id} ${addresses[id - 1]} --promote --endpoints ${addresses[0]}`;
@@ -100,11 +107,7 @@ it('a running application goes from its directory to three nodes, and no call fa
   }
   await expect(open(directory)).rejects.toThrow(`open '${cluster}'`);
 
-  let count = 0;
-  for (const [at, worker] of workers.entries()) {
-    workers[at] = await Program.start(cluster, code);
-    count += await stop(worker);
-  }
+  await restart(1);
   await first.kill();
   await expect(open(directory)).rejects.toThrow(`open '${cluster}'`);
   const db = await opened(cluster);
