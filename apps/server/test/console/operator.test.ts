@@ -5,7 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { utf8 } from '@dle/client';
 import type { Locator, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import {
+  afterAll,
+  beforeAll,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  type TestOptions,
+  vi,
+} from 'vitest';
 import type { NodeOptions } from '../../src/index.js';
 import { Certificates } from '../../src/testing/index.js';
 import {
@@ -45,6 +54,10 @@ afterAll(closeBrowser);
 
 describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chromium)', (kind) => {
   const isSecure = kind !== 'open';
+  /** CI runs the tests with these options against only one of the two kinds of node. */
+  const [OPEN, SECURE] = [isSecure, !isSecure].map((isOther) => ({
+    tags: isOther ? ['release'] : [],
+  })) as [TestOptions, TestOptions];
   let root: string;
   let options: NodeOptions = {};
   let cluster: ConsoleCluster;
@@ -81,86 +94,94 @@ describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chrom
     return page;
   }
 
-  it('a double click removes and retries nothing unasked, and a job shows its stack', async () => {
-    const queue = cluster.client.queue('mails', utf8);
-    for (const id of ['a', 'b', 'c']) await queue.add(id, { id });
-    function sendMail(): never {
-      throw new Error('no such user');
-    }
-    const worker = await queue.work(sendMail, { tries: 1, onError() {} });
-    await expect.poll(() => queue.counts(), PATIENCE).toMatchObject({ failed: 3 });
-    await worker.close();
-    const page = await open('queues?name=mails', 320);
-    const job = (id: string) => page.getByRole('article', { name: `Job ${id}` });
-    await job('a')
-      .getByText(/no such user\s+at .*sendMail/)
-      .waitFor();
-    await job('a')
-      .getByText(/last error at .*\d:\d\d:\d\d/)
-      .waitFor();
-    const sent: unknown[] = [];
-    page.on('request', (one) => one.url().endsWith('/queue') && sent.push(one.postDataJSON()));
-    await button(page, 'Allow for 10 minutes').dblclick();
-    for (const width of [320, 540, 1_280]) {
-      await page.setViewportSize({ width, height: 740 });
-      for (const asking of [button(job('a'), 'Remove'), button(page, 'Retry all failed')]) {
-        await asking.dblclick();
-        await button(page, 'Cancel').click();
+  it(
+    'a double click removes and retries nothing unasked, and a job shows its stack',
+    OPEN,
+    async () => {
+      const queue = cluster.client.queue('mails', utf8);
+      for (const id of ['a', 'b', 'c']) await queue.add(id, { id });
+      function sendMail(): never {
+        throw new Error('no such user');
       }
-    }
-    const release = await hold(page, 'queue');
-    await button(job('a'), 'Retry').dblclick();
-    await job('a').locator('[aria-busy=true]').press('Enter');
-    release();
-    await page.getByText('Job a made ready again.').waitFor();
-    await hasFocus(job('b'));
-    await button(job('b'), 'Remove').press('Enter');
-    await hasFocus(button(page, 'Cancel'));
-    expect(await accessibilityProblems(page)).toEqual([]);
-    await button(page, 'Remove this job permanently').dblclick();
-    await page.getByText('Job b removed.').waitFor();
-    expect(sent).toMatchObject([
-      { action: 'retry', id: 'a' },
-      { action: 'remove', id: 'b' },
-    ]);
-    await button(page, 'Turn off').click();
-    await button(page, 'Retry').waitFor({ state: 'detached' });
-  });
+      const worker = await queue.work(sendMail, { tries: 1, onError() {} });
+      await expect.poll(() => queue.counts(), PATIENCE).toMatchObject({ failed: 3 });
+      await worker.close();
+      const page = await open('queues?name=mails', 320);
+      const job = (id: string) => page.getByRole('article', { name: `Job ${id}` });
+      await job('a')
+        .getByText(/no such user\s+at .*sendMail/)
+        .waitFor();
+      await job('a')
+        .getByText(/last error at .*\d:\d\d:\d\d/)
+        .waitFor();
+      const sent: unknown[] = [];
+      page.on('request', (one) => one.url().endsWith('/queue') && sent.push(one.postDataJSON()));
+      await button(page, 'Allow for 10 minutes').dblclick();
+      for (const width of [320, 540, 1_280]) {
+        await page.setViewportSize({ width, height: 740 });
+        for (const asking of [button(job('a'), 'Remove'), button(page, 'Retry all failed')]) {
+          await asking.dblclick();
+          await button(page, 'Cancel').click();
+        }
+      }
+      const release = await hold(page, 'queue');
+      await button(job('a'), 'Retry').dblclick();
+      await job('a').locator('[aria-busy=true]').press('Enter');
+      release();
+      await page.getByText('Job a made ready again.').waitFor();
+      await hasFocus(job('b'));
+      await button(job('b'), 'Remove').press('Enter');
+      await hasFocus(button(page, 'Cancel'));
+      expect(await accessibilityProblems(page)).toEqual([]);
+      await button(page, 'Remove this job permanently').dblclick();
+      await page.getByText('Job b removed.').waitFor();
+      expect(sent).toMatchObject([
+        { action: 'retry', id: 'a' },
+        { action: 'remove', id: 'b' },
+      ]);
+      await button(page, 'Turn off').click();
+      await button(page, 'Retry').waitFor({ state: 'detached' });
+    },
+  );
 
-  it('an edit keeps the focus and its draft, and the next begins with the new value', async () => {
-    const { client } = cluster;
-    for (const key of ['notes/a.txt', 'notes/b']) await client.put(key, 'old');
-    const page = await open('keys');
-    await page.getByLabel('Prefix or pattern').fill('notes/');
-    await page.keyboard.press('Enter');
-    await link(page, 'a.txt').waitFor();
-    await hasFocus(page.getByLabel('Prefix or pattern'));
-    await link(page, 'a.txt').press('Enter');
-    await hasFocus(page.getByRole('region', { name: 'Value' }));
-    await button(page, 'Allow for 10 minutes').press('Enter');
-    await hasFocus(button(page, 'Turn off'));
-    await button(page, 'Edit').press('Enter');
-    const draft = page.getByLabel('New value');
-    await hasFocus(draft);
-    await draft.fill('new');
-    const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
-    await link(page, 'b').click();
-    await asked;
-    await page.waitForURL(new RegExp(hex('notes/a.txt')));
-    await button(page, 'Save').dblclick();
-    await page.getByText('Saved.').waitFor();
-    await hasFocus(button(page, 'Edit'));
-    await page.keyboard.press('Enter');
-    expect(await draft.inputValue()).toBe('new');
-    expect(await page.getByText('another client').count()).toBe(0);
-    const downloading = page.waitForEvent('download');
-    await button(page, 'Download').click();
-    expect((await downloading).suggestedFilename()).toBe('notes_a.txt');
-    await link(page, 'Back to the list').press('Enter');
-    await hasFocus(link(page, 'a.txt'));
-  });
+  it(
+    'an edit keeps the focus and its draft, and the next begins with the new value',
+    SECURE,
+    async () => {
+      const { client } = cluster;
+      for (const key of ['notes/a.txt', 'notes/b']) await client.put(key, 'old');
+      const page = await open('keys');
+      await page.getByLabel('Prefix or pattern').fill('notes/');
+      await page.keyboard.press('Enter');
+      await link(page, 'a.txt').waitFor();
+      await hasFocus(page.getByLabel('Prefix or pattern'));
+      await link(page, 'a.txt').press('Enter');
+      await hasFocus(page.getByRole('region', { name: 'Value' }));
+      await button(page, 'Allow for 10 minutes').press('Enter');
+      await hasFocus(button(page, 'Turn off'));
+      await button(page, 'Edit').press('Enter');
+      const draft = page.getByLabel('New value');
+      await hasFocus(draft);
+      await draft.fill('new');
+      const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
+      await link(page, 'b').click();
+      await asked;
+      await page.waitForURL(new RegExp(hex('notes/a.txt')));
+      await button(page, 'Save').dblclick();
+      await page.getByText('Saved.').waitFor();
+      await hasFocus(button(page, 'Edit'));
+      await page.keyboard.press('Enter');
+      expect(await draft.inputValue()).toBe('new');
+      expect(await page.getByText('another client').count()).toBe(0);
+      const downloading = page.waitForEvent('download');
+      await button(page, 'Download').click();
+      expect((await downloading).suggestedFilename()).toBe('notes_a.txt');
+      await link(page, 'Back to the list').press('Enter');
+      await hasFocus(link(page, 'a.txt'));
+    },
+  );
 
-  it('Show counts and searches again, and the largest folder comes first', async () => {
+  it('Show counts and searches again, and the largest folder comes first', OPEN, async () => {
     const { client } = cluster;
     await Promise.all(Array.from({ length: 120 }, (_, at) => client.put(`f/${100 + at}/k`, '')));
     const page = await open('keys?begins=f/');
@@ -185,7 +206,7 @@ describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chrom
     await link(page, 'f/100/more').waitFor({ state: 'detached' });
   });
 
-  it('watches only the keys of a pattern, and cuts no character in two', async () => {
+  it('watches only the keys of a pattern, and cuts no character in two', SECURE, async () => {
     const page = await open('keys?begins=user:*:cart');
     const watching = page.waitForRequest(/changes.*after=/);
     await button(page, 'Watch changes').click();

@@ -30,50 +30,61 @@ async function holdLock(client: Client) {
   return { session, lock: await client.lock('lock', { session }) };
 }
 
-const CLIENTS = [
-  ['all addresses', 3, [1, 2, 3]],
-  ['the address of the leader', 3, [1]],
-  ['the address of a follower', 3, [2]],
-  ['the address of the leader of five', 5, [1]],
-] as const;
+const ALL = ['all addresses', 3, [1, 2, 3]] as const;
+const LEADER = ['the address of the leader', 3, [1]] as const;
+const FOLLOWER = ['the address of a follower', 3, [2]] as const;
+const OF_FIVE = ['the address of the leader of five', 5, [1]] as const;
 
-describe.each([...CLIENTS, ['the only node', 1, [1]] as const])(
-  'a client with %s',
-  (_, size, ids) => {
-    it.each(['connected', 'new'])('that is %s waits for a step', async (kind) => {
-      const cluster = await start(size);
-      await using client = clientOf(cluster, ids);
-      const { index } = await (kind === 'new' ? cluster.client : client).put('old', 'value');
-      const over = cluster.step(1, STEP_MS);
-      const callAll = (key: string) => [
-        client.put(key, 'value'),
-        client.put(`large ${key}`, new Uint8Array(2 ** 20)),
-        client.get('old'),
-        client.get('old', { level: 'follower' }),
-        client.increment('n'),
-        client.lock(`lock ${key}`).then((lock) => lock.release()),
-      ];
-      const watched = client.watch({ key: 'first' }, { after: index }).next();
-      const early = Promise.all(callAll('first'));
-      await world.sleep(3_000);
-      await Promise.all([over, early, watched, ...callAll('second')]);
-      expect((await client.increment('n')).value).toBe(3);
-    });
-  },
-);
+describe.each([
+  [...ALL, ['connected', 'new']],
+  [...LEADER, ['new']],
+  [...FOLLOWER, ['new']],
+  [...OF_FIVE, ['connected']],
+  ['the only node', 1, [1], ['connected', 'new']],
+] as const)('a client with %s', (_, size, ids, kinds) => {
+  it.each(kinds)('that is %s waits for a step', async (kind) => {
+    const cluster = await start(size);
+    await using client = clientOf(cluster, ids);
+    const { index } = await (kind === 'new' ? cluster.client : client).put('old', 'value');
+    const over = cluster.step(1, STEP_MS);
+    const callAll = (key: string) => [
+      client.put(key, 'value'),
+      client.put(`large ${key}`, new Uint8Array(2 ** 20)),
+      client.get('old'),
+      client.get('old', { level: 'follower' }),
+      client.increment('n'),
+      client.lock(`lock ${key}`).then((lock) => lock.release()),
+    ];
+    const watched = client.watch({ key: 'first' }, { after: index }).next();
+    const early = Promise.all(callAll('first'));
+    await world.sleep(3_000);
+    await Promise.all([over, early, watched, ...callAll('second')]);
+    expect((await client.increment('n')).value).toBe(3);
+  });
+});
 
-describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
-  it.each([0, 1_400])('keeps its lock through steps that begin after %i ms', async (ms) => {
+// After 1,400 ms, a keep-alive is nearly due.
+describe.each([
+  [...ALL, 0],
+  [...LEADER, 1_400],
+  [...FOLLOWER, 1_400],
+  [...OF_FIVE, 0],
+] as const)('a client with %s', (_, size, ids, ms) => {
+  it(`keeps its lock through steps that begin after ${ms} ms`, async () => {
     const cluster = await start(size);
     await using client = clientOf(cluster, ids);
     const { lock } = await holdLock(client);
     await world.sleep(ms);
-    for (let step = 0; step < 6; step++) await cluster.step(1, STEP_MS).then(() => world.sleep(0));
+    const steps = ids.length > 1 ? 6 : 3;
+    for (let step = 0; step < steps; step++)
+      await cluster.step(1, STEP_MS).then(() => world.sleep(0));
     await world.sleep(2 * TTL_MS);
     expect(lock.signal.aborted).toBe(false);
     await expect(cluster.client.lock('lock', { timeoutMs: 0 })).rejects.toThrow();
   });
+});
 
+describe.each([LEADER, FOLLOWER])('a client with %s', (_, size, ids) => {
   it('waits for a step of a minute if its timeout allows it', LONG, async () => {
     const cluster = await start(size, { stepTimeoutMs: 60_000 });
     await using client = clientOf(cluster, ids);
@@ -82,42 +93,38 @@ describe.each(CLIENTS)('a client with %s', (_, size, ids) => {
   });
 });
 
-describe.each(['kill', 'hang', 'partition', 'stop', 'transfer'] as const)(
-  'after a %s of the leader',
-  (fault) => {
-    it.each(['locks', 'sessions'])(
-      'the first step of the next one costs no %s',
-      LONG,
-      async (kind) => {
-        const cluster = await start();
-        const signals: AbortSignal[] = [];
-        // The keep-alives of these clients are due at all moments of the change.
-        for (; signals.length < 16; await world.sleep(70)) {
-          const client = clientOf(cluster, [[1, 2, 3], [2], [1, 2, 3], [3]][signals.length % 4]!);
-          onTestFinished(() => client.close());
-          const session = await client.session({ ttlMs: TTL_MS });
-          const held =
-            kind === 'locks' ? await client.lock(`${signals.length}`, { session }) : session;
-          signals.push(held.signal);
-        }
-        if (fault === 'kill') cluster.killNode(1);
-        else if (fault === 'hang') cluster.processOf(1).pause(2 * STEP_MS);
-        else if (fault === 'partition') cluster.partition(1);
-        else if (fault === 'stop') void cluster.stopNode(1);
-        else cluster.node(1).internals.consensus!.raft.transfer(2, () => {});
-        await world.until('the step', () => {
-          const next = [2, 3].find(
-            (id) => cluster.node(id).internals.consensus!.coordinator.isLeading,
-          );
-          if (next !== undefined) void cluster.step(next, STEP_MS);
-          return next;
-        });
-        await world.sleep(STEP_MS + 2 * TTL_MS);
-        expect(signals.filter(({ aborted }) => aborted)).toHaveLength(0);
-      },
-    );
-  },
-);
+describe.each([
+  ['kill', ['locks', 'sessions']],
+  ['hang', ['locks']],
+  ['partition', ['sessions']],
+  ['stop', ['locks']],
+  ['transfer', ['sessions']],
+] as const)('after a %s of the leader', (fault, kinds) => {
+  it.each(kinds)('the first step of the next one costs no %s', LONG, async (kind) => {
+    const cluster = await start();
+    const signals: AbortSignal[] = [];
+    // The keep-alives of these clients are due at all moments of the change.
+    for (; signals.length < 16; await world.sleep(70)) {
+      const client = clientOf(cluster, [[1, 2, 3], [2], [1, 2, 3], [3]][signals.length % 4]!);
+      onTestFinished(() => client.close());
+      const session = await client.session({ ttlMs: TTL_MS });
+      const held = kind === 'locks' ? await client.lock(`${signals.length}`, { session }) : session;
+      signals.push(held.signal);
+    }
+    if (fault === 'kill') cluster.killNode(1);
+    else if (fault === 'hang') cluster.processOf(1).pause(2 * STEP_MS);
+    else if (fault === 'partition') cluster.partition(1);
+    else if (fault === 'stop') void cluster.stopNode(1);
+    else cluster.node(1).internals.consensus!.raft.transfer(2, () => {});
+    await world.until('the step', () => {
+      const next = [2, 3].find((id) => cluster.node(id).internals.consensus!.coordinator.isLeading);
+      if (next !== undefined) void cluster.step(next, STEP_MS);
+      return next;
+    });
+    await world.sleep(STEP_MS + 2 * TTL_MS);
+    expect(signals.filter(({ aborted }) => aborted)).toHaveLength(0);
+  });
+});
 
 it('a write waits for a follower that is busy', LONG, async () => {
   const cluster = await start();

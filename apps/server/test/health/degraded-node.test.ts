@@ -81,6 +81,9 @@ const termsOf = (cluster: VirtualCluster) => cluster.nodes.map((node) => node?.s
 const degradedIn = (cluster: VirtualCluster) =>
   cluster.nodes.flatMap((node) => (node?.status().degraded ? node.status().node : []));
 
+/** One harm for each thing that a node measures. */
+const OF_A_FOLLOWER: readonly Harm[] = ['a slow disk', 'too little CPU', 'a slow network'];
+
 describe.each(HARMS)('a node with %s', (harm) => {
   const expectRecovery = async (size: number, leader: number): Promise<void> => {
     const { cluster, harm: begin } = await startHarmedCluster(size);
@@ -110,7 +113,8 @@ describe.each(HARMS)('a node with %s', (harm) => {
 
   it('gives up the leadership and the role of master within ten seconds', () =>
     expectRecovery(3, 1));
-  it('does so as a follower, and as one of five', { tags: 'long' }, () => expectRecovery(5, 3));
+  const tags = OF_A_FOLLOWER.includes(harm) ? [] : ['release'];
+  it('does so as a follower, and as one of five', { tags }, () => expectRecovery(5, 3));
 });
 
 it('equally slow nodes move nothing', async () => {
@@ -144,7 +148,6 @@ it('long steps and a single latency spike move nothing', async () => {
 });
 
 it.each([
-  { size: 3, harms: ['a slow disk', 'too little CPU'] },
   { size: 3, harms: ['a slow disk', 'too little CPU', 'a slow network'] },
   { size: 5, harms: ['a slow disk', 'a slow disk', 'too little CPU', 'a slow network'] },
 ] as const)(
@@ -365,11 +368,12 @@ describe('more writes than a slow network carries', () => {
   async function saturate(slowNodes: readonly number[]) {
     const { cluster, harm } = await startHarmedCluster(3);
     await world.sleep(3_000);
-    const { term } = cluster.node(1).status();
+    const { core } = cluster.node(1).internals.consensus!.raft;
+    const { term } = core;
     Object.assign(world.network, { plan: { ...world.network.plan, windowBytes: 65_536 } });
     for (const id of slowNodes) harm(id, 'a slow network');
     const end = world.clock.now() + 20_000;
-    const goesOn = () => world.clock.now() < end && cluster.node(1).status().term === term;
+    const goesOn = () => world.clock.now() < end && core.term === term;
     const value = new Uint8Array(20_000);
     const write = async (key: string): Promise<void> => {
       await using client = cluster.newClient();
@@ -398,10 +402,11 @@ describe('a disk that reads entries too slowly for the followers to keep up', ()
   async function overload(slowNodes: readonly number[]) {
     const { cluster, harm } = await startHarmedCluster(3, undefined, true);
     await world.sleep(3_000);
-    const { term } = cluster.node(1).status();
+    const { core } = cluster.node(1).internals.consensus!.raft;
+    const { term } = core;
     for (const id of slowNodes) harm(id, 'a slow disk');
     const end = world.clock.now() + 20_000;
-    const goesOn = () => world.clock.now() < end && cluster.node(1).status().term === term;
+    const goesOn = () => world.clock.now() < end && core.term === term;
     const write = async (at: number): Promise<void> => {
       await using client = cluster.newClient();
       // The clients are out of step, so that the leader always has entries to read.

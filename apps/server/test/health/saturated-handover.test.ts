@@ -76,23 +76,22 @@ async function underBacklog(backlogMs: number, how: 'transfer' | 'stop', isSudde
   return { failures, refusal, hasMoved, elections: cluster.node(2).status().term - term };
 }
 
-it.each([
-  ['transfer', 2_000],
-  ['transfer', 2_500],
-  ['transfer', 3_000],
-  ['stop', 2_500],
-  ['stop', 3_000],
-  ['stop', 5_000],
-] as const)(
-  'a %s with a backlog of %i ms fails no call, repeats no pop and costs no lock',
-  async (how, backlogMs) => {
+// The promise ends at a backlog of three seconds.
+for (const [how, backlogMs, tags] of [
+  ['transfer', 2_000, ['release']],
+  ['transfer', 3_000, []],
+  ['stop', 3_000, []],
+  ['stop', 5_000, ['release']],
+] as const) {
+  const title = `a ${how} with a backlog of ${backlogMs} ms fails no call, repeats no pop and costs no lock`;
+  it(title, { tags: [...tags] }, async () => {
     expect(await underBacklog(backlogMs, how)).toEqual({
       failures: [],
       hasMoved: true,
       elections: 1,
     });
-  },
-);
+  });
+}
 
 const REFUSED = {
   refusal: { code: 'DLE_TRANSFER_FAILED', message: expect.stringContaining('reduce the load') },
@@ -100,15 +99,17 @@ const REFUSED = {
   elections: 0,
 };
 
-it.each(['lasting', 'sudden'])(
-  'a transfer with a %s backlog of 5 s is refused, and disturbs nothing',
-  async (kind) => {
+for (const kind of ['lasting', 'sudden']) {
+  const tags = kind === 'sudden' ? ['release'] : [];
+  it(`a transfer with a ${kind} backlog of 5 s is refused, and disturbs nothing`, {
+    tags,
+  }, async () => {
     expect(await underBacklog(5_000, 'transfer', kind === 'sudden')).toMatchObject({
       ...REFUSED,
       failures: [],
     });
-  },
-);
+  });
+}
 
 // A write waits at most ten seconds for its commit, so some fail here even without a handover.
 it.each([

@@ -111,19 +111,25 @@ const PROCEDURES: Readonly<Record<string, (cluster: VirtualCluster) => Promise<u
   },
 };
 
+/** Without the removal, node 1 has the same members as the others when it asks for votes. */
+const ALSO_WITHOUT_REMOVAL = ['a transfer', 'the start of a bare majority'];
+
 describe.each([false, true])('with uncommitted entries (one removes a member: %s)', (removes) => {
-  it.each(Object.entries(PROCEDURES))('%s keeps just the acknowledged writes', async (_, run) => {
-    const cluster = await withFormerLeader(removes);
-    await run(cluster);
-    await cluster.client.put('after', 'x', { ...PATIENT, exactlyOnce: true });
-    await cluster.converged();
-    for (const node of cluster.nodes.filter((one) => one !== undefined)) {
-      const { store } = node.internals;
-      expect(ORDERS.filter((key) => store.getSync(key) === undefined)).toEqual([]);
-      expect(store.getSync('unanswered/0')).toBeUndefined();
-      expect(node.status().members).toContainEqual(
-        expect.objectContaining({ id: 5, kind: 'voter' }),
-      );
-    }
-  });
+  for (const [name, run] of Object.entries(PROCEDURES)) {
+    const tags = removes || ALSO_WITHOUT_REMOVAL.includes(name) ? [] : ['release'];
+    it(`${name} keeps just the acknowledged writes`, { tags }, async () => {
+      const cluster = await withFormerLeader(removes);
+      await run(cluster);
+      await cluster.client.put('after', 'x', { ...PATIENT, exactlyOnce: true });
+      await cluster.converged();
+      for (const node of cluster.nodes.filter((one) => one !== undefined)) {
+        const { store } = node.internals;
+        expect(ORDERS.filter((key) => store.getSync(key) === undefined)).toEqual([]);
+        expect(store.getSync('unanswered/0')).toBeUndefined();
+        expect(node.status().members).toContainEqual(
+          expect.objectContaining({ id: 5, kind: 'voter' }),
+        );
+      }
+    });
+  }
 });

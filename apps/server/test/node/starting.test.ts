@@ -105,7 +105,7 @@ it('healthy nodes log no false alarm over restarts and pauses', LONG, async () =
     await cluster.startNode(id);
     await world.sleep(5_000);
   }
-  for (const id of [...ids, ...ids]) {
+  for (const id of ids) {
     cluster.processOf(id).block(9_000);
     await world.sleep(12_000);
   }

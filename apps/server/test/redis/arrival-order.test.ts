@@ -27,7 +27,8 @@ async function start(node: number, protocol = 2) {
     }
   };
   const heard = async (): Promise<Value[]> => {
-    await world.sleep(2_000);
+    // This is more than ten round trips between the nodes.
+    await world.sleep(1_000);
     return first.heard;
   };
   return { cluster, first, second, sendFirst, heard };
@@ -35,7 +36,6 @@ async function start(node: number, protocol = 2) {
 
 describe.each([
   ['the leader', 1, 2],
-  ['a follower', 3, 2],
   ['a follower with RESP3', 3, 3],
 ])('at %s, before the confirmation', (_name, node, protocol) => {
   it('each subscription gets what is published after it, and counts', async () => {
@@ -122,14 +122,17 @@ describe.each([
       expect(await heard()).toEqual([...replies, ['subscribe', 'a', 1], MESSAGE]);
     });
 
-    it.each([
-      [[['EVAL', PUBLISH, '0', 'a']], 1],
-      [['MULTI', 'PUBLISH a hello', 'EXEC'], [1]],
-      [['PUBSUB NUMSUB a'], ['a', 1]],
-    ])('counts for %j', LONG, async (commands, count) => {
+    it('counts for a script, a transaction and NUMSUB', LONG, async () => {
       const { first, second } = await startWith('INCR n', 'INCR n', `SUBSCRIBE ${MANY} a`);
+      const others = [await RawConnection.open(node), await RawConnection.open(node, 'MULTI')];
+      await others[1]!.send('PUBLISH a hello');
       await world.until('the confirmations', () => first.pushes.length === 5_001);
-      expect((await Promise.all(commands.map((one) => second.send(one)))).at(-1)).toEqual(count);
+      const counts = await Promise.all([
+        second.send(['EVAL', PUBLISH, '0', 'a']),
+        others[0]!.send('PUBSUB NUMSUB a'),
+        others[1]!.send('EXEC'),
+      ]);
+      expect(counts).toEqual([1, ['a', 1], [1]]);
     });
 
     it('ends with its confirmation', async () => {

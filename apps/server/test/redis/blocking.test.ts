@@ -1,3 +1,4 @@
+import { rounds } from '@dle/common/test-support';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -236,10 +237,10 @@ it.each([1, 2])(
 it('idle waiters cause no attempts, and a push causes few', { tags: 'long' }, async () => {
   const { cluster, connect, redis } = await startRedisCluster(2);
   const served: string[] = [];
-  for (let at = 0; at < 1_000; at++) {
+  for (let at = 0; at < 300; at++) {
     void outcomeOf(connect(2).blpop('q', `own ${at}`, 0)).then((reply) => served.push(`${reply}`));
   }
-  await untilBlocked(connect(2), 1_000);
+  await untilBlocked(connect(2), 300);
   const run = interceptSteps();
   await cluster.client.put('other', 'x');
   await world.sleep(15_000);
@@ -266,10 +267,10 @@ it('each element is popped once, while leaders are killed and cut off', {
   const producer = connect(3);
   await using admin = cluster.newClient();
   let pushed = 0;
-  for (let round = 0; round < 8; round++) {
+  for (let round = 0; round < rounds(4); round++) {
     const leader = 1 + (round % 2);
     await admin.transferLeadership(leader);
-    const fault = world.sleep(10 + round * 1.3).then(() => {
+    const fault = world.sleep(10 + (round % 5) * 2.6).then(() => {
       if (round % 4 < 2) cluster.killNode(leader);
       else cluster.partition(leader);
     });

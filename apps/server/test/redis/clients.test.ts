@@ -150,16 +150,19 @@ async function withoutLeader(meanwhile: () => Promise<unknown>): Promise<void> {
 }
 
 /**
- * Writes with one client while the leader is killed. Then reads everything through another node:
- * no acknowledged write may be lost, and no increment may count twice.
+ * Begins to write with one client. `finish` reads everything through another node: no acknowledged
+ * write may be lost, and no increment may count twice.
  */
-async function writeThroughFailover(name: string, connect: Connect, ports: readonly number[]) {
+async function startWriting(name: string, connect: Connect, ports: readonly number[]) {
   const client = await connect(ports);
   onTestFinished(() => void client.close());
   const stored = new Map<string, string>();
   const counts = { acknowledged: 0, unknown: 0 };
   let isOver = false;
-  const writers = [0, 1, 2, 3].map(async (writer) => {
+  onTestFinished(() => {
+    isOver = true;
+  });
+  const writers = [0, 1].map(async (writer) => {
     for (let at = 0; !isOver; at++) {
       const key = `${name} ${writer} ${at}`;
       await client.set(key, key).then(
@@ -177,29 +180,40 @@ async function writeThroughFailover(name: string, connect: Connect, ports: reado
   });
   const furtherWrites = (): Promise<unknown> => {
     const before = counts.acknowledged;
-    return eventually('further writes', () => counts.acknowledged > before + 20);
+    return eventually(`further writes of ${name}`, () => counts.acknowledged > before + 20);
   };
+  const finish = async (): Promise<void> => {
+    isOver = true;
+    await Promise.all(writers);
+    const reader = new Redis({ port: cluster.redisPorts[1]! });
+    onTestFinished(() => reader.disconnect());
+    const keys = [...stored.keys()];
+    expect(await reader.mget(keys), name).toEqual(keys);
+    const count = Number(await reader.get(name));
+    expect(count, name).toBeGreaterThanOrEqual(counts.acknowledged);
+    expect(count, name).toBeLessThanOrEqual(counts.acknowledged + counts.unknown);
+  };
+  return { furtherWrites, finish };
+}
+
+it('clients of all nodes, and clients of one node, go on when the leader is killed', async () => {
+  const leader = await cluster.leader(PATIENCE_MS);
+  // A client begins at its first sentinel, so it loses its connection with the leader.
+  const first = cluster.redisPorts[leader - 1]!;
+  const others = cluster.redisPorts.filter((port) => port !== first);
+  const clients = await Promise.all([
+    ...Object.entries(CLIENTS).map(([name, connect]) =>
+      startWriting(name, connect, [first, ...others]),
+    ),
+    ...Object.entries(SINGLE).map(([name, connect]) =>
+      startWriting(`${name}, one node`, connect, [others[0]!]),
+    ),
+  ]);
+  const furtherWrites = () => Promise.all(clients.map((client) => client.furtherWrites()));
   await furtherWrites();
   await withoutLeader(furtherWrites);
   await furtherWrites();
-  isOver = true;
-  await Promise.all(writers);
-  const reader = new Redis({ port: cluster.redisPorts[1]! });
-  onTestFinished(() => reader.disconnect());
-  const keys = [...stored.keys()];
-  expect(await reader.mget(keys)).toEqual(keys);
-  const count = Number(await reader.get(name));
-  expect(count).toBeGreaterThanOrEqual(counts.acknowledged);
-  expect(count).toBeLessThanOrEqual(counts.acknowledged + counts.unknown);
-}
-
-describe('a client with the addresses of all nodes goes on when the leader is killed', () => {
-  it.each(Object.entries(CLIENTS))('%s', async (name, connect) => {
-    // A client begins at its first sentinel, so it loses its connection with the leader.
-    const first = cluster.redisPorts[(await cluster.leader(PATIENCE_MS)) - 1]!;
-    const others = cluster.redisPorts.filter((port) => port !== first);
-    await writeThroughFailover(name, connect, [first, ...others]);
-  });
+  await Promise.all(clients.map((client) => client.finish()));
 });
 
 it('clients of ioredis with a failover detector go on when the master is killed', async () => {
@@ -262,14 +276,6 @@ describe('an increment whose reply is lost', () => {
   ])('counts once with %s, set as the manual says', async (name, connect) =>
     expect(await countOfLostIncrement(`${name}, once`, connect, false)).toBe(1),
   );
-});
-
-describe('a client of one node goes on when the leader is killed', () => {
-  it.each(Object.entries(SINGLE))('%s', async (name, connect) => {
-    const leader = await cluster.leader(PATIENCE_MS);
-    const follower = cluster.redisPorts[leader % 3]!;
-    await writeThroughFailover(`${name}, one node`, connect, [follower]);
-  });
 });
 
 it('clients and subscribers leave a node that is cut off from the others', async () => {

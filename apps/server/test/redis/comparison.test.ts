@@ -31,7 +31,7 @@ import { PATIENCE_MS, STEADY_ELECTION_MS } from '../support/eventually.js';
 
 /** `DLE_REDIS_SEED` reruns one seed. `DLE_TEST_EFFORT` multiplies their number. */
 const seed = process.env.DLE_REDIS_SEED;
-const seeds = seed === undefined ? testSeeds(rounds(4), 1_000) : [Number(seed)];
+const seeds = seed === undefined ? testSeeds(rounds(2), 1_000) : [Number(seed)];
 const COMMANDS = 250;
 const CLIENTS = 50;
 

@@ -101,7 +101,6 @@ describe('a delivered pop stays delivered', LONG, () => {
 
 describe.each([
   ['a Celery worker', {}, celery('\x06\x16')],
-  ['a Celery worker with its own separator', {}, celery(':')],
   ['a script for delayed jobs', {}, POLL],
   ['a pop under --redis-redeliver', { redisRedeliver: ['jobs'] }, ['BRPOP', 'jobs', '0']],
 ])('what %s has got', LONG, (_, options, pop) => {
@@ -133,10 +132,11 @@ describe.each([
 it.each([
   ['Huey', 'BRPOP huey.redis.shop 1'],
   ['RQ', 'BLPOP rq:queue:high rq:queue:default 405'],
+  ['Celery with its own separator', celery(':').join(' ')],
 ])('a job goes back if the master crashes just after %s has got it', async (_, pop) => {
   const { cluster, redis, connect } = await start();
   const queue = pop.split(' ').at(-2)!;
-  await redis.rpush(queue, 'job');
+  await redis.multi().del('jobs').rpush(queue, 'job').exec();
   expect(await (await RawConnection.open(1)).send(pop)).toEqual([queue, 'job']);
   cluster.killNode(1);
   await world.sleep(12_000);

@@ -47,21 +47,46 @@ const SETTINGS: [string, ClusterOptions][] = [
   ['without receipts', { redisAtMostOnce: [''] }],
 ];
 
+/** The ways in which a worker loses its rights, each with another case of a pop that goes back. */
+const WITHDRAWALS = [
+  {
+    change: 'its token is revoked',
+    withdraw: (admin: Client, id: string) => admin.access.revokeToken(id),
+    when: 'when the node needs a new session',
+    expires: true,
+    pauseMs: 40_000,
+  },
+  {
+    change: 'its role may only read',
+    withdraw: (admin: Client) => admin.access.setRole('worker', { read: [''] }),
+    when: 'without an expiry',
+    expires: false,
+    pauseMs: 0,
+  },
+  {
+    change: 'its role has other keys',
+    withdraw: (admin: Client) => admin.access.setRole('worker', { read: ['x'] }),
+    when: 'with an expiry',
+    expires: true,
+    pauseMs: 0,
+  },
+];
+
 describe.each(SETTINGS)(
   '%s, a pop that has run and failed goes back with its expiry',
   (_, settings) => {
     const isOwnTask = settings.redisAtMostOnce !== undefined;
 
     it.each([
-      'PING',
-      'CLIENT TRACKING ON NOLOOP',
-      'CLIENT TRACKING ON BCAST NOLOOP',
-      'CLIENT TRACKING ON OPTIN',
-      'SELECT 3',
-    ])('for each kind of pop, after %s', async (setting) => {
+      ['each kind of pop', 'PING', POPS],
+      ['a list', 'CLIENT TRACKING ON NOLOOP', ['LPOP l', 'BLPOP none l 0']],
+      ['a sorted set', 'CLIENT TRACKING ON BCAST NOLOOP', ['ZPOPMIN z 2', 'BZPOPMAX z 0']],
+      ['a set', 'CLIENT TRACKING ON OPTIN', ['SPOP s 2']],
+      ['each type', 'SELECT 3', ['BLMPOP 0 1 l RIGHT', 'ZPOPMIN z 2', 'SPOP s']],
+    ])('for %s, after %s', async (_, setting, pops) => {
       const { cluster, connect, redis } = await startRedisCluster(3, settings);
       if (setting.startsWith('SELECT')) await send(redis, setting);
-      for (const pop of POPS) {
+      for (const pop of pops) {
         // A node that is cut off closes its connections.
         const worker = connect(2);
         await send(worker, setting);
@@ -107,14 +132,9 @@ describe.each(SETTINGS)(
       expect(await redis.pttl('jobs/l')).toBeGreaterThan(0);
     });
 
-    describe.each([
-      ['its token is revoked', (admin: Client, id: string) => admin.access.revokeToken(id)],
-      ['its role may only read', (admin: Client) => admin.access.setRole('worker', { read: [''] })],
-      [
-        'its role has other keys',
-        (admin: Client) => admin.access.setRole('worker', { read: ['x'] }),
-      ],
-    ])('if %s meanwhile', LONG, (_, withdraw) => {
+    describe.each(WITHDRAWALS)('if $change meanwhile', LONG, (row) => {
+      const { withdraw, when, expires, pauseMs } = row;
+
       async function start() {
         const adminToken = 'a-token-of-the-administrator-for-this-test';
         const started = await startRedisCluster(3, { ...settings, adminToken });
@@ -125,11 +145,7 @@ describe.each(SETTINGS)(
         return { ...started, token, withdraw: () => withdraw(admin, id) };
       }
 
-      it.each([
-        ['with an expiry', true, 0],
-        ['without an expiry', false, 0],
-        ['when the node needs a new session', true, 40_000],
-      ])('%s', async (_, expires, pauseMs) => {
+      it(when, async () => {
         const { cluster, connect, redis, token, withdraw } = await start();
         const worker = connect(2, token);
         await worker.rpush('l', 'a', 'b');
@@ -197,22 +213,25 @@ describe.each(SETTINGS)(
       expect(await redis.pttl('l')).toBeGreaterThan(HOUR_MS - 2_000);
     });
 
-    it.each([
-      ['many members', 2_501, 8],
-      ['a reply that is too large for a slot', 3, 3_500_000],
-    ])('with %s', LONG, async (_, count, bytes) => {
-      const { cluster, connect, redis } = await startRedisCluster(3, settings);
-      const worker = connect(2);
-      await worker.incr('session');
-      const members = Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, 'x'));
-      await redis.rpush('l', ...members);
-      await redis.pexpire('l', HOUR_MS);
-      await failPop(cluster, worker, `LPOP l ${count}`);
-      expect(await redis.exists('l')).toBe(0);
-      await heal(cluster);
-      expect((await redis.lrange('l', 0, -1)).join() === members.join()).toBe(true);
-      expect(await redis.pttl('l')).toBeGreaterThan(0);
-    });
+    // `redelivery.test.ts` has a receipt that is larger than a record.
+    for (const [what, count, bytes, tags] of [
+      ['many members', 2_501, 8, []],
+      ['a reply that is too large for a slot', 3, 3_000_000, isOwnTask ? [] : ['release']],
+    ] as const) {
+      it(`with ${what}`, { tags: [...tags] }, async () => {
+        const { cluster, connect, redis } = await startRedisCluster(3, settings);
+        const worker = connect(2);
+        await worker.incr('session');
+        const members = Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, 'x'));
+        await redis.rpush('l', ...members);
+        await redis.pexpire('l', HOUR_MS);
+        await failPop(cluster, worker, `LPOP l ${count}`);
+        expect(await redis.exists('l')).toBe(0);
+        await heal(cluster);
+        expect((await redis.lrange('l', 0, -1)).join() === members.join()).toBe(true);
+        expect(await redis.pttl('l')).toBeGreaterThan(0);
+      });
+    }
   },
 );
 

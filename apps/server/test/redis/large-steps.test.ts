@@ -1,7 +1,8 @@
 import { toText } from '@dle/common';
 import { onVirtualTime, world } from '@dle/virtual/testing';
 import type { Redis } from 'ioredis';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { Thresholds, thresholds } from '../../src/base/shared/thresholds.js';
 import type { ClusterOptions, VirtualCluster } from '../support/virtual-cluster.js';
 import { interceptSteps, type RedisCluster, startRedisCluster } from './redis-cluster.js';
 
@@ -17,6 +18,8 @@ for at = 1, ARGV[1] do
 end
 return redis.call('INCR', 'runs')`;
 const KEYS = 300;
+/** Each key of `FILL` takes three records, and an entry holds 65,536. */
+const MANY_KEYS = 24_000;
 
 /** Starts nodes whose steps take a piece for every few keys, and a request for every piece. */
 function startWithTinyPieces(options: ClusterOptions = {}): Promise<RedisCluster> {
@@ -52,16 +55,23 @@ describe('a step in many pieces', () => {
   it('appears at once at every node, and its keys keep their expiry', LONG, async () => {
     const { cluster, connect } = await startWithTinyPieces();
     const filled = fill(connect(2));
-    const seen = new Set<number>();
+    // They are in the first piece, a middle one and the last one.
+    const keys = [1, KEYS / 2, KEYS].map((at) => `key/${at}`);
+    const waiting = new Set([1, 2, 3]);
+    const firstSeen: number[] = [];
     await world.until('the step at all nodes', () => {
-      const counts = [1, 2, 3].map((id) => keysAt(cluster, id));
-      for (const count of counts) seen.add(count);
-      return counts.every((count) => count === KEYS) || undefined;
+      for (const id of waiting) {
+        if (!keys.some((key) => storeOf(cluster, id).has(key))) continue;
+        firstSeen.push(keysAt(cluster, id));
+        waiting.delete(id);
+      }
+      return waiting.size === 0;
     });
-    expect([...seen]).toEqual([0, KEYS]);
+    expect(firstSeen).toEqual([KEYS, KEYS, KEYS]);
     expect(await filled).toBe(1);
     const redis = connect(3);
-    for (let at = 1; at <= KEYS; at++) expect(await redis.ttl(`key/${at}`)).toBeGreaterThan(30);
+    const ttls = Array.from({ length: KEYS }, (_, at) => redis.ttl(`key/${at + 1}`));
+    expect(Math.min(...(await Promise.all(ttls)))).toBeGreaterThan(30);
     await world.sleep(61_000);
     expect((await redis.keys('*')).sort()).toEqual(['list', 'runs']);
   });
@@ -114,7 +124,8 @@ describe('a step in many pieces', () => {
   it('is one event of a watch, whatever its size', LONG, async () => {
     const { cluster, redis } = await startWithTinyPieces();
     const { revision: after } = await cluster.client.put('key/0', 'before');
-    await fill(redis, KEYS, 20_000);
+    // More than twice `watchAnswerBytes`.
+    await fill(redis, KEYS, 8_000);
     const { revision: until } = await cluster.client.put('key/0', 'after');
     const events = [];
     for await (const event of cluster.client.watch({ prefix: 'key/' }, { after, until })) {
@@ -189,17 +200,19 @@ describe('a step in many pieces', () => {
 });
 
 describe.each([0, 5])('the limits of a step in database %i', LONG, (database) => {
-  const limits = { maxStepKeys: 40_000, maxStepBytes: 32 * 1024 * 1024 };
+  const limits = { maxStepKeys: MANY_KEYS, maxStepBytes: 32 * 1024 * 1024 };
 
-  it('let it change more than one entry holds, and are named beyond that', async () => {
+  // The keys of the other databases are stored with a prefix, which must not count.
+  const tags = database === 0 ? ['release'] : [];
+  it('let it change more than one entry holds, and are named beyond that', { tags }, async () => {
     const { redis } = await startRedisCluster(1, limits);
     await redis.select(database);
-    expect(await fill(redis, 39_999, 1)).toMatch(/more than 40000 keys.*maxStepKeys/);
+    expect(await fill(redis, MANY_KEYS - 1, 1)).toMatch(/more than 24000 keys.*maxStepKeys/);
     expect(await fill(redis, 33, 1024 * 1024)).toMatch(/more than 33554432 bytes.*maxStepBytes/);
     expect(await redis.dbsize()).toBe(0);
-    expect(await fill(redis, 39_998, 1)).toBe(1);
+    expect(await fill(redis, MANY_KEYS - 2, 1)).toBe(1);
     expect(await fill(redis, 31, 1024 * 1024)).toBe(2);
-    expect(await redis.del(await redis.keys('*'))).toBe(40_000);
+    expect(await redis.del(await redis.keys('*'))).toBe(MANY_KEYS);
   });
 
   it('count a key that is written again and again once', async () => {
@@ -223,9 +236,12 @@ describe('a step on many keys', LONG, () => {
   });
 
   it('changes collections again after it has put them aside', async () => {
+    Object.assign(thresholds, { openCollections: 256, changeObjects: 256, foundKeys: 64 });
+    thresholds.manyRecords = 600;
+    onTestFinished(() => void Object.assign(thresholds, new Thresholds()));
     const { cluster, redis } = await startRedisCluster(1);
     const each = (...calls: string[]): string =>
-      calls.map((call) => `for at = 1, 9000 do redis.call(${call}) end`).join('\n');
+      calls.map((call) => `for at = 1, 600 do redis.call(${call}) end`).join('\n');
     const long = "string.rep('x', at % 7 * 200)";
     await redis.eval(each(`'HSET', at, 'a', ${long}, 'b', ${long}`, "'EXPIRE', at, 100"), 0);
     const changes = each(
@@ -237,7 +253,7 @@ describe('a step on many keys', LONG, () => {
       "'HINCRBY', 'moved/' .. at, 'n', at",
     );
     await redis.eval(changes, 0);
-    for (let at = 1; at <= 9_000; at += 97) {
+    for (let at = 1; at <= 600; at += 11) {
       const text = 'x'.repeat((at % 7) * 200);
       expect(await redis.hgetall(`moved/${at}`)).toEqual({ b: text, c: text, n: `${at}` });
       expect(await redis.hgetall(`${at}`)).toEqual({ new: `${at}` });
@@ -278,7 +294,8 @@ describe('a step on many keys', LONG, () => {
 
 describe('a large reply or command', LONG, () => {
   const value = 'v'.repeat(1_000_000);
-  const values = Array.from({ length: 12 }, (_, at) => `${at}${value}`);
+  /** They take three chunks of a transfer, and are more than one record holds. */
+  const values = Array.from({ length: 9 }, (_, at) => `${at}${value}`);
 
   it('passes between a follower and the leader in parts', async () => {
     const { connect } = await startRedisCluster(2);
@@ -308,7 +325,7 @@ describe('a large reply or command', LONG, () => {
 
   it('flushes at one revision more keys than one entry holds', async () => {
     const { cluster, redis } = await startRedisCluster(1);
-    await fill(redis, 30_000, 1);
+    await fill(redis, MANY_KEYS, 1);
     const sizes = new Set<number>();
     const flushed = redis.flushall();
     await world.until('an empty store', () => {
@@ -316,7 +333,7 @@ describe('a large reply or command', LONG, () => {
       sizes.add(keys);
       return keys === 0 || undefined;
     });
-    expect([await flushed, ...sizes]).toEqual(['OK', 30_002, 0]);
+    expect([await flushed, ...sizes]).toEqual(['OK', MANY_KEYS + 2, 0]);
   });
 
   it('refuses a script whose flush would need several steps', async () => {
@@ -332,7 +349,8 @@ describe('a large reply or command', LONG, () => {
 });
 
 describe('a large read', LONG, () => {
-  const FIELDS = 8_000;
+  /** Their 5 MB are more than `untimedWork` and `transferChunkBytes`. */
+  const FIELDS = 5_000;
   const fillHash = (redis: Redis, letter: string): Promise<unknown> =>
     redis.eval(
       "local v = ARGV[2]:rep(1000) for at = 1, ARGV[1] do redis.call('HSET', 'hash', at, v) end",

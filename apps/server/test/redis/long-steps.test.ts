@@ -91,10 +91,13 @@ it('with TLS and renewed certificates, clients wait for a long script and keep t
   expect(await ofAll.status()).toMatchObject({ leader, term });
 });
 
-it.each(['is killed', 'is stopped', 'is cut off'] as const)(
-  'a leader that %s in a long script is replaced, and no command at another node fails',
-  { timeout: 120_000 },
-  async (fault) => {
+// `peers/busy-heartbeats.test.ts` has each fault on virtual time. The real thread matters most in a
+// cut, because it goes on sending.
+for (const fault of ['is killed', 'is stopped', 'is cut off']) {
+  it(`a leader that ${fault} in a long script is replaced, and no command at another node fails`, {
+    timeout: 120_000,
+    tags: fault === 'is cut off' ? [] : ['release'],
+  }, async () => {
     const network = new Network();
     onTestFinished(() => network.close());
     // No test waits for so long, so the end of the step cannot be what causes the election.
@@ -123,8 +126,8 @@ it.each(['is killed', 'is stopped', 'is cut off'] as const)(
     }
     expect(await counted).toBe(2);
     await server.stop('SIGKILL');
-  },
-);
+  });
+}
 
 it('SCRIPT KILL of an administrator at another node ends a script, which changes nothing', {
   timeout: 120_000,

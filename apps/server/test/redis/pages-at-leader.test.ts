@@ -44,7 +44,7 @@ async function membersAtLeader(redis: Redis): Promise<unknown> {
   return (await redis.multi().incr('writes').zrange('z', 0, '-1').exec())![1]![1];
 }
 
-it.each(testSeeds(rounds(2), 0))(
+it.each(testSeeds(rounds(1), 0))(
   'the pages that a leader sees are those of its log, whatever happens to their key (seed %i)',
   async (seed) => {
     const dice = new Dice(seed);

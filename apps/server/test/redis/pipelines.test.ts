@@ -283,12 +283,12 @@ describe.each([
       const cache = await RawConnection.open(id, 'HELLO 3', 'CLIENT TRACKING ON BCAST NOLOOP');
       for (let afterMs = 0; afterMs < 3 * ROUND_TRIP_MS; afterMs += 5) {
         await redis.del('k');
-        await world.sleep(500);
+        await world.sleep(5 * ROUND_TRIP_MS);
         cache.pushes.length = 0;
         cache.pipeline(['SET k own', deletion]);
         await world.sleep(afterMs);
         await redis.set('k', 'other');
-        await world.sleep(500);
+        await world.sleep(5 * ROUND_TRIP_MS);
         expect(cache.pushes, `after ${afterMs} ms`).toContainEqual(['invalidate', ['k']]);
       }
     },

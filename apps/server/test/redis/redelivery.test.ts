@@ -248,6 +248,43 @@ describe.each([
     expect([await redis.zrange('jobs:later', 0, -1), receiptsAt(cluster, 1)]).toEqual([['y'], 0]);
   });
 
+  it.each(['RPOP jobs', 'BRPOP jobs 0'])(
+    '%s of a client that gives up goes back once',
+    async (pop) => {
+      const { cluster, redis } = await start();
+      const worker = await RawConnection.open(2, 'INCR warm');
+      await loseReplies(worker, [pop], () => worker.close());
+      await world.sleep(2_200);
+      expect([await redis.lrange('jobs', 0, -1), receiptsAt(cluster, 1)]).toEqual([JOBS, 0]);
+    },
+  );
+
+  it.each([1, 2])('a busy worker at node %d causes one entry for each pop', async (id) => {
+    const { cluster, redis } = await start();
+    await redis.rpush('jobs', ...Array<string>(100).fill('job'));
+    const worker = await RawConnection.open(id, 'INCR warm');
+    const { core } = consensusOf(cluster, 1).raft;
+    const before = core.lastIndex;
+    for (let left = 100; left > 0; left--, await world.sleep(20)) await worker.send('BRPOP jobs 0');
+    expect(core.lastIndex - before).toBe(100);
+    await world.sleep(10_000);
+    expect([core.lastIndex - before, receiptsAt(cluster, 1), returnedIn(cluster)]).toEqual([
+      101, 0, 0,
+    ]);
+  });
+
+  it('a stop of all nodes just after a pop repeats nothing', async () => {
+    const { cluster, redis, connect } = await start();
+    await redis.rpop('jobs');
+    await Promise.all([1, 2, 3].map((id) => cluster.stopNode(id)));
+    await Promise.all([1, 2, 3].map((id) => cluster.startNode(id)));
+    await world.sleep(8_000);
+    expect(await connect(2).llen('jobs')).toBe(3);
+  });
+});
+
+// The flag decides when a pop counts as delivered. A receipt goes back in the same way without it.
+describe('the return of an element', LONG, () => {
   it("with the prefix '', a script that moves a job or trims a window is not undone", async () => {
     const { cluster, redis, connect } = await start({ redisRedeliver: [''] });
     await redis.zadd('window', 1, 'old', 9, 'new');
@@ -295,17 +332,6 @@ describe.each([
     expect(worker.heard).toEqual([expect.stringContaining('DLE_OUTCOME_UNKNOWN')]);
     expect([await redis.lrange('jobs', 0, -1), returnedIn(cluster)]).toEqual([JOBS, 1]);
   });
-
-  it.each(['RPOP jobs', 'BRPOP jobs 0'])(
-    '%s of a client that gives up goes back once',
-    async (pop) => {
-      const { cluster, redis } = await start();
-      const worker = await RawConnection.open(2, 'INCR warm');
-      await loseReplies(worker, [pop], () => worker.close());
-      await world.sleep(2_200);
-      expect([await redis.lrange('jobs', 0, -1), receiptsAt(cluster, 1)]).toEqual([JOBS, 0]);
-    },
-  );
 
   it('a pop that is larger than a record goes back, also with tokens', async () => {
     const adminToken = 'the-token-of-the-administrator';
@@ -387,28 +413,5 @@ describe.each([
     expect(cluster.logOf(1).filter(({ message }) => message.includes('no room'))).toHaveLength(1);
     await world.sleep(1_000);
     expect(await redis.lrange('jobs', 0, -1)).toEqual(JOBS);
-  });
-
-  it.each([1, 2])('a busy worker at node %d causes one entry for each pop', async (id) => {
-    const { cluster, redis } = await start();
-    await redis.rpush('jobs', ...Array<string>(100).fill('job'));
-    const worker = await RawConnection.open(id, 'INCR warm');
-    const { core } = consensusOf(cluster, 1).raft;
-    const before = core.lastIndex;
-    for (let left = 100; left > 0; left--, await world.sleep(20)) await worker.send('BRPOP jobs 0');
-    expect(core.lastIndex - before).toBe(100);
-    await world.sleep(10_000);
-    expect([core.lastIndex - before, receiptsAt(cluster, 1), returnedIn(cluster)]).toEqual([
-      101, 0, 0,
-    ]);
-  });
-
-  it('a stop of all nodes just after a pop repeats nothing', async () => {
-    const { cluster, redis, connect } = await start();
-    await redis.rpop('jobs');
-    await Promise.all([1, 2, 3].map((id) => cluster.stopNode(id)));
-    await Promise.all([1, 2, 3].map((id) => cluster.startNode(id)));
-    await world.sleep(8_000);
-    expect(await connect(2).llen('jobs')).toBe(3);
   });
 });

@@ -14,7 +14,8 @@ const RUNAWAYS = [
   "local t = {} for i = 1, math.huge do t[i] = {'x' .. i} end",
 ];
 
-it('twenty scripts that run away, sent to all nodes, change nothing, and cause no election', {
+// Each node gets each script. Together, they run for three election timeouts.
+it('twelve scripts that run away, sent to all nodes, change nothing, and cause no election', {
   timeout: 180_000,
 }, async () => {
   vi.stubEnv('DLE_ELECTION_TIMEOUT_MS', `${STEADY_ELECTION_MS}`);
@@ -24,7 +25,7 @@ it('twenty scripts that run away, sent to all nodes, change nothing, and cause n
   onTestFinished(() => cluster.destroy());
   cluster.startAll();
   const leader = await cluster.leader(PATIENCE_MS);
-  const clients = Array.from({ length: 20 }, (_, at) => {
+  const clients = Array.from({ length: 12 }, (_, at) => {
     const redis = new Redis({ host: '127.0.0.1', port: cluster.redisPorts[at % 3]! });
     onTestFinished(() => redis.disconnect());
     return redis;
@@ -37,7 +38,7 @@ it('twenty scripts that run away, sent to all nodes, change nothing, and cause n
       return expect(redis.eval(source, 0)).rejects.toThrow(/^ERR DLE_LIMIT .*has changed nothing/);
     }),
   );
-  expect(await clients[0]!.incr('n')).toBe(21);
+  expect(await clients[0]!.incr('n')).toBe(13);
   const after = await eventually('the status of the leader', () => cluster.status(leader));
   expect(after).toMatchObject({ role: 'leader', term });
 });

@@ -18,13 +18,15 @@ const KEY = 'missing';
 const LARGE = `for at = 1, 20 do redis.call('SET', 'large' .. at, string.rep('v', 1e5)) end`;
 const tuning = { pieceBytes: 1024 * 1024 };
 
-/** Calls a command for 30,000 values of `at`, in small steps. */
+const CLIENTS = 10;
+
+/** Calls a command for 6,000 values of `at`, in small steps. The ring of deletes grows at 4,096. */
 async function often(redis: Redis, words: string): Promise<void> {
   const script = `for at = ARGV[1], ARGV[1] + 999 do redis.call(${words}) end`;
-  for (let at = 0; at < 30_000; at += 1_000) await redis.eval(script, 0, at);
+  for (let at = 0; at < 6_000; at += 1_000) await redis.eval(script, 0, at);
 }
 
-const OF_OTHER_KEYS: Record<string, Work> = {
+const OF_MANY_KEYS: Record<string, Work> = {
   'many deletes': async (redis) => {
     await often(redis, `'SET', at, 1`);
     await often(redis, `'DEL', at`);
@@ -37,6 +39,9 @@ const OF_OTHER_KEYS: Record<string, Work> = {
     await often(redis, `'SET', at, 1, 'EX', 100`);
     await often(redis, `'EXPIRE', at, 200`);
   },
+};
+
+const OF_OTHER_KEYS: Record<string, Work> = {
   'a large step': (redis) => redis.eval(LARGE, 0),
   'the same name in another database': async (redis) => {
     await redis.select(5);
@@ -56,16 +61,18 @@ const OF_THE_KEY: Record<string, Work> = {
 };
 
 describe.each([
-  { node: 1, database: 0 },
-  { node: 2, database: 3 },
-])('after WATCH of a missing key at node $node in database $database', ({ node, database }) => {
-  /** Returns a function that tells how many of 50 transactions run after some work. */
+  { node: 1, database: 0, others: OF_OTHER_KEYS },
+  { node: 2, database: 3, others: { ...OF_MANY_KEYS, ...OF_OTHER_KEYS } },
+])('after WATCH of a missing key at node $node in database $database', (row) => {
+  const { node, database, others } = row;
+
+  /** Returns a function that tells how many transactions of the `CLIENTS` run after some work. */
   async function start(): Promise<(work?: Work) => Promise<number>> {
     const { connect } = await startRedisCluster(3, {}, (cluster, id) =>
       cluster.startNode(id, {}, { tuning }),
     );
     const other = connect(1);
-    const clients = Array.from({ length: 50 }, () => connect(node));
+    const clients = Array.from({ length: CLIENTS }, () => connect(node));
     await Promise.all([other, ...clients].map((redis) => redis.select(database)));
     await Promise.all([other, clients[0]!].map((redis) => redis.incr('runs')));
     return async (work) => {
@@ -76,9 +83,9 @@ describe.each([
     };
   }
 
-  it.each(Object.entries(OF_OTHER_KEYS))('EXEC runs despite %s', async (_name, work) => {
+  it.each(Object.entries(others))('EXEC runs despite %s', async (_name, work) => {
     const runsAfter = await start();
-    expect(await runsAfter(work)).toBe(50);
+    expect(await runsAfter(work)).toBe(CLIENTS);
   });
 
   it.each(Object.entries(OF_THE_KEY))(
@@ -86,7 +93,7 @@ describe.each([
     async (_name, work) => {
       const runsAfter = await start();
       expect(await runsAfter(work)).toBe(0);
-      expect(await runsAfter()).toBe(50);
+      expect(await runsAfter()).toBe(CLIENTS);
     },
   );
 });

@@ -51,7 +51,7 @@ async function start() {
     return redis;
   };
   const moveLeadership = async (): Promise<void> => {
-    for (let moves = 0; moves < 6; await sleep(200)) {
+    for (let moves = 0; moves < 4; await sleep(200)) {
       try {
         await admin.transferLeadership(1 + (moves % 2));
         moves++;

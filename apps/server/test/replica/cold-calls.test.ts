@@ -170,7 +170,8 @@ it.each([
   async ({ command, node, expires }) => {
     const { cluster, connect, redis, disk, cool } = await startColdCluster();
     const [reader, flusher] = [connect(1), connect(node)];
-    const set = `for at = 1, 10000 do redis.call('SET', at .. ARGV[1], '', unpack(ARGV, 2)) end`;
+    // Together, they are more than the 10,000 keys that a flush lists at once.
+    const set = `for at = 1, 6000 do redis.call('SET', at .. ARGV[1], '', unpack(ARGV, 2)) end`;
     for (const part of numbers(2)) {
       await redis.eval(set, 0, `.${part}`, ...(expires ? ['EX', 100_000] : []));
     }
@@ -195,7 +196,7 @@ it.each([
     }
     expect(await flushed).toBe('OK');
     await cluster.converged();
-    expect([...sizes]).toEqual([0, 20_001]);
+    expect([...sizes]).toEqual([0, 12_001]);
     expect([await redis.dbsize(), disk.blocked]).toEqual([0, 0]);
     expect(cluster.node(1).status().term).toBe(term);
     expect(warmMs).toBeLessThan(READ_MS / 2);

@@ -81,7 +81,8 @@ export async function startColdCluster(
       const start = world.now;
       await Promise.all([reader.get('warm'), writer.set('warm', 'value')]);
       warmMs = Math.max(warmMs, world.now - start);
-      await world.sleep(10);
+      // A wait for the disk still holds up one of these calls for most of `READ_MS`.
+      await world.sleep(READ_MS / 4);
     }
     return { result: await result, ms, warmMs };
   };

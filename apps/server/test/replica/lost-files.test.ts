@@ -82,8 +82,10 @@ it.each([...MISTAKES, ['files are deleted', deleteFiles(), /directory .* is miss
     const options = { timeoutMs: 2_000 };
     await expect(client.put('later', '1', options)).rejects.toThrow();
     await expect.poll(() => server.log(), { timeout: 20_000 }).toMatch(reason);
-    await expect(client.put('later', '2', options)).rejects.toThrow();
-    await expect(client.get(KEYS[0]!, options)).rejects.toThrow();
+    await Promise.all([
+      expect(client.put('later', '2', options)).rejects.toThrow(),
+      expect(client.get(KEYS[0]!, options)).rejects.toThrow(),
+    ]);
   },
   60_000,
 );

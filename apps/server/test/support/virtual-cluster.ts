@@ -15,6 +15,7 @@ import { onTestFinished } from 'vitest';
 import type { Consensus } from '../../src/cluster/raft/raft-runner.js';
 import { createNode, type DleNode, type NodeOptions } from '../../src/index.js';
 import type { NodeComponents } from '../../src/node/options.js';
+import { NO_FIGURES } from '../../src/state/replica/replica.js';
 import { virtualBeatThread } from '../../src/test-support/virtual-beat-thread.js';
 
 const PORT = 9_001;
@@ -244,12 +245,20 @@ export class VirtualCluster {
   /** Waits until all running nodes have applied the same entries. */
   async converged(): Promise<void> {
     await world.until('equal nodes', () => {
-      // A cheap check first, as in `leader`.
-      const replicas = this.nodes.flatMap((node) => node?.internals.consensus?.replica ?? []);
-      if (new Set(replicas.map(({ store }) => store.appliedIndex)).size > 1) return undefined;
-      const all = this.nodes.filter((node) => node !== undefined).map((node) => node.status());
-      const isIdle = all.every(({ applied, lastIndex }) => applied === lastIndex);
-      return isIdle && new Set(all.map(({ applied }) => applied)).size === 1 ? true : undefined;
+      // Reads what a status shows without building one, as `leader` does.
+      let index: number | undefined;
+      for (const node of this.nodes) {
+        if (node === undefined) continue;
+        const { member, opened } = node.internals.life.parts;
+        const replica = member?.raftRunner.replica ?? opened?.replica;
+        const { applied, lastIndex } =
+          replica?.isClosed === false
+            ? { applied: replica.store.appliedIndex, lastIndex: replica.store.log.lastIndex }
+            : (replica?.figures ?? NO_FIGURES);
+        index ??= applied;
+        if (applied !== index || lastIndex !== index) return false;
+      }
+      return index !== undefined;
     });
   }
 

@@ -47,12 +47,19 @@ onVirtualTime();
 const RELEASES = readdirSync(SAMPLES);
 const backupOf = (release: string): string => join(SAMPLES, release, 'sample.backup.gz');
 const WITH_BACKUP = RELEASES.filter((release) => existsSync(backupOf(release)));
-/** Large backups whose contents CI reads in their clusters, and in the backups of later releases. */
-const SIMILAR_BACKUPS = ['2027ef1', 'c970f60', 'cbb4cdc', 'c86c1dd'];
+/**
+ * The samples with Redis keys are large, and have nearly the same contents. Of each such release,
+ * CI reads the cluster or the backup, and of the previous release both.
+ */
+const SIMILAR_CLUSTERS = ['2027ef1', 'c970f60', 'c86c1dd', '93060cf'];
+const SIMILAR_BACKUPS = ['ad45459', '6e94230', 'cbb4cdc'];
 
-it.each(RELEASES)('each node serves the stored sample of %s', async (release) => {
-  await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
-});
+for (const release of RELEASES) {
+  const tags = SIMILAR_CLUSTERS.includes(release) ? ['release'] : [];
+  it(`each node serves the stored sample of ${release}`, { tags }, async () => {
+    await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
+  });
+}
 
 for (const release of WITH_BACKUP) {
   const tags = SIMILAR_BACKUPS.includes(release) ? ['release'] : [];
