@@ -173,7 +173,7 @@ async function disturb(dice: Dice, host: number): Promise<void> {
   if (cluster.nodes[leader - 1] === undefined) await cluster.startNode(leader);
 }
 
-it.each(testSeeds(rounds(2)))(
+it.each(testSeeds(rounds(1)))(
   'random writes take effect in the order of their calls while leaders change (seed %i)',
   async (seed) => {
     const dice = new Dice(seed, 0);

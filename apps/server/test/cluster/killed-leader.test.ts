@@ -14,7 +14,7 @@ it(
   killLeader,
 );
 
-it('it loses none without direct I/O and the flags of V8', { tags: 'long' }, () => {
+it('it loses none without direct I/O and the flags of V8', { tags: 'release' }, () => {
   vi.stubEnv('DLE_DIRECT_IO', '0');
   vi.stubEnv('DLE_V8_FLAGS', '0');
   onTestFinished(() => void vi.unstubAllEnvs());

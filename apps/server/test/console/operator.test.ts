@@ -217,7 +217,7 @@ describe.runIf(CHROMIUM).each(['open', 'with TLS and a token'])('%s (needs chrom
     expect(await page.locator('.changes li').count()).toBe(1);
   });
 
-  it('shows the latency of each node, and outlives its own node', async () => {
+  it('shows the latency of each node, and outlives its own node', OPEN, async () => {
     const { nodes, urls, client, close } = await startConsoles(3, options);
     onTestFinished(close);
     // The page may use only the consoles that its node knew when it sent the page.

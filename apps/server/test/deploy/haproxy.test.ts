@@ -157,7 +157,7 @@ describe.skipIf(!hasHaproxy)('deploy/haproxy.cfg (needs haproxy)', { timeout: 12
     }
   });
 
-  it('keeps the sessions while all nodes are silent', LONG, async () => {
+  it('keeps the sessions while all nodes are silent', { tags: 'release' }, async () => {
     const { cluster, connectToAll, isServing, log } = await start(HOST);
     await eventually('the proxy', isServing);
     await sleep(3_000);

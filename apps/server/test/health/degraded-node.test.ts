@@ -241,7 +241,9 @@ it('a transfer just after another one succeeds', async () => {
   }
 });
 
-it('steps around another kind of fault that begins when the last one ends', async () => {
+it('steps around another kind of fault that begins when the last one ends', {
+  tags: 'release',
+}, async () => {
   const { cluster, harm } = await startHarmedCluster(3);
   let load = startLoad(cluster, 3);
   await world.sleep(500);

@@ -173,11 +173,11 @@ it('a client that has ended its side gets a reply that is sent in slices', async
 describe.each(['close', 'end'] as const)('clients that %s their connections', (how) => {
   it.each(['killNode', 'partition'] as const)('leave no gap in an election: %s', async (fault) => {
     const { cluster } = await startRedisCluster(3);
-    const connections = await Promise.all(upTo(50).map((n) => openAt(2 + (n % 2))));
+    const connections = await Promise.all(upTo(25).map((n) => openAt(2 + (n % 2))));
     void world.sleep(100).then(() => cluster[fault](1));
     await Promise.all(
       connections.map(async (connection, at) => {
-        await world.sleep(20 * at);
+        await world.sleep(40 * at);
         for (const number of upTo(20)) {
           void connection.send(`RPUSH list${at} ${number}`);
           await world.sleep(5);

@@ -166,6 +166,9 @@ describe.each(SETTINGS)(
         expect(await redis.llen('l')).toBe(2);
       });
 
+      // Each row has these cases with one of the settings, and the first row with both.
+      if (row === WITHDRAWALS[isOwnTask ? 2 : 1]) return;
+
       it('and a pop that has not run is not logged as lost', async () => {
         const { cluster, connect, token, withdraw } = await start();
         const worker = connect(2, token);

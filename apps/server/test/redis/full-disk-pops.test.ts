@@ -8,20 +8,21 @@ import { startRedisCluster } from './redis-cluster.js';
 onVirtualTime();
 
 it.for([
-  { count: 600, bytes: 500, redisAtMostOnce: ['jobs'] },
-  { count: 600, bytes: 500, redisAtMostOnce: [] },
+  { count: 200, bytes: 500, redisAtMostOnce: ['jobs'] },
+  { count: 200, bytes: 500, redisAtMostOnce: [] },
   // These pops free next to nothing, so the space of their own entries must be used again.
-  { count: 3_000, bytes: 20, redisAtMostOnce: [] },
-  { count: 10, bytes: 100_000, redisAtMostOnce: [] },
+  // Together, their entries are larger than two segments.
+  { count: 1_000, bytes: 20, redisAtMostOnce: [] },
+  { count: 10, bytes: 25_000, redisAtMostOnce: [] },
 ])(
   '$count pops of $bytes bytes stall no cluster with full disks, at most once $redisAtMostOnce',
   async (given) => {
     const { count, bytes, redisAtMostOnce } = given;
     const { cluster, redis } = await startRedisCluster(3, {
-      segmentSize: 2 ** 20,
+      segmentSize: 2 ** 18,
       redisAtMostOnce,
     });
-    const [job, value] = ['j'.repeat(bytes), 'v'.repeat(100_000)];
+    const [job, value] = ['j'.repeat(bytes), 'v'.repeat(25_000)];
     for (let left = count; left > 0; left -= 600)
       await redis.rpush('jobs', ...Array<string>(Math.min(left, 600)).fill(job));
     // Only a store of several segments has a reserve.

@@ -200,7 +200,7 @@ describe('a step in many pieces', () => {
 });
 
 describe.each([0, 5])('the limits of a step in database %i', LONG, (database) => {
-  const limits = { maxStepKeys: MANY_KEYS, maxStepBytes: 32 * 1024 * 1024 };
+  const limits = { maxStepKeys: MANY_KEYS, maxStepBytes: 20 * 1024 * 1024 };
 
   // The keys of the other databases are stored with a prefix, which must not count.
   const tags = database === 0 ? ['release'] : [];
@@ -208,10 +208,10 @@ describe.each([0, 5])('the limits of a step in database %i', LONG, (database) =>
     const { redis } = await startRedisCluster(1, limits);
     await redis.select(database);
     expect(await fill(redis, MANY_KEYS - 1, 1)).toMatch(/more than 24000 keys.*maxStepKeys/);
-    expect(await fill(redis, 33, 1024 * 1024)).toMatch(/more than 33554432 bytes.*maxStepBytes/);
+    expect(await fill(redis, 21, 1024 * 1024)).toMatch(/more than 20971520 bytes.*maxStepBytes/);
     expect(await redis.dbsize()).toBe(0);
     expect(await fill(redis, MANY_KEYS - 2, 1)).toBe(1);
-    expect(await fill(redis, 31, 1024 * 1024)).toBe(2);
+    expect(await fill(redis, 19, 1024 * 1024)).toBe(2);
     expect(await redis.del(await redis.keys('*'))).toBe(MANY_KEYS);
   });
 
@@ -279,6 +279,7 @@ describe('a step on many keys', LONG, () => {
     const listener = connect(1);
     const heard = new Set<string>();
     await listener.on('message', (_, key) => heard.add(key)).subscribe('__keyevent@0__:expired');
+    // A request notes at most 20,000 expired keys.
     const fill = (options: string): string =>
       `for at = 1, 25000 do redis.call('SET', at, 'v', ${options}) end`;
     await redis.eval(fill("'PX', 1"), 0);

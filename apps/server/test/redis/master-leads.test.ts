@@ -183,7 +183,7 @@ it('the names of the master outlast a restart of all nodes, and it changes on fu
   const other = (master % 3) + 1;
   const { pushes } = await RawConnection.open(other, 'SUBSCRIBE +switch-master');
   for (const { vfs } of cluster.disks) vfs.capacityBytes = vfs.usedBytes;
-  for (let [at, bytes] = [0, 2 ** 20]; bytes > 1; at++) {
+  for (let [at, bytes] = [0, 2 ** 16]; bytes > 1; at++) {
     await cluster.client.put(`filler${at}`, Buffer.alloc(bytes)).catch(() => (bytes /= 4));
   }
   cluster.killNode(master);

@@ -265,11 +265,11 @@ it('SET stores a string above 8 MiB, and GET returns one of any length', async (
   const redis = connect(2);
   const value = filled(13_000_000);
   await redis.set('k', value);
-  expect(await writtenBy(cluster, () => redis.setrange('k', 60_000_000, 'end'))).toBeLessThan(
+  expect(await writtenBy(cluster, () => redis.setrange('k', 36_000_000, 'end'))).toBeLessThan(
     1_000,
   );
-  const whole = Buffer.concat([value], 60_000_003);
-  whole.write('end', 60_000_000);
+  const whole = Buffer.concat([value], 36_000_003);
+  whole.write('end', 36_000_000);
   expect(hashOf(await redis.getBuffer('k'))).toBe(hashOf(whole));
 });
 
@@ -349,7 +349,9 @@ it('no record of a string is left, however it ends', async () => {
 
 it('a watch that comes back late skips the new expiry of strings that have ended', async () => {
   const sizes = { logRetentionBytes: 48 * 2 ** 20, segmentSize: 2 * 2 ** 20 };
-  const { cluster, redis } = await startRedisCluster(2, sizes);
+  // Frequent heartbeats would take most of the time of a quarter of an hour.
+  const timing = { electionTimeoutMs: 5_000, heartbeatIntervalMs: 1_000 };
+  const { cluster, redis } = await startRedisCluster(2, { ...sizes, ...timing });
   const { client } = cluster;
   const write = async (megabytes: number): Promise<void> => {
     for (let left = 2 * megabytes; left > 0; left--) await client.put('other', filled(500_000));

@@ -276,7 +276,7 @@ describe.each([
     expect(cache.pushes).toEqual([['invalidate', ['k7']]]);
   });
 
-  it.each(['DEL k', "EVAL return(redis.call('DEL','k')) 0"])(
+  it.each([id === 1 ? "EVAL return(redis.call('DEL','k')) 0" : 'DEL k'])(
     'NOLOOP hides no write of another client behind own writes that cancel out: %s',
     async (deletion) => {
       const { redis } = await startDistant(id);

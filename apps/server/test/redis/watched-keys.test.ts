@@ -20,16 +20,16 @@ const tuning = { pieceBytes: 1024 * 1024 };
 
 const CLIENTS = 10;
 
-/** Calls a command for 6,000 values of `at`, in small steps. The ring of deletes grows at 4,096. */
-async function often(redis: Redis, words: string): Promise<void> {
+/** Calls a command for `count` values of `at`, in small steps. The ring of deletes grows at 4,096. */
+async function often(redis: Redis, words: string, count = 6_000): Promise<void> {
   const script = `for at = ARGV[1], ARGV[1] + 999 do redis.call(${words}) end`;
-  for (let at = 0; at < 6_000; at += 1_000) await redis.eval(script, 0, at);
+  for (let at = 0; at < count; at += 1_000) await redis.eval(script, 0, at);
 }
 
 const OF_MANY_KEYS: Record<string, Work> = {
   'many deletes': async (redis) => {
-    await often(redis, `'SET', at, 1`);
-    await often(redis, `'DEL', at`);
+    await often(redis, `'SET', at, 1`, 30_000);
+    await often(redis, `'DEL', at`, 30_000);
   },
   'many pops': async (redis) => {
     await often(redis, `'RPUSH', 'list', string.rep('v', 400)`);

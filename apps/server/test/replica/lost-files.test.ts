@@ -79,13 +79,20 @@ it.each([...MISTAKES, ['files are deleted', deleteFiles(), /directory .* is miss
   async (_name, mistake, reason) => {
     const server = await begin(1, mistake);
     await using client = cluster.client();
-    const options = { timeoutMs: 2_000 };
-    await expect(client.put('later', '1', options)).rejects.toThrow();
-    await expect.poll(() => server.log(), { timeout: 20_000 }).toMatch(reason);
-    await Promise.all([
-      expect(client.put('later', '2', options)).rejects.toThrow(),
-      expect(client.get(KEYS[0]!, options)).rejects.toThrow(),
+    // This write meets the node before it has noticed, and is given up only at the end.
+    const end = new AbortController();
+    const first = Promise.allSettled([
+      client.put('later', '1', { timeoutMs: 50_000, signal: end.signal }),
     ]);
+    await expect.poll(() => server.log(), { timeout: 20_000 }).toMatch(reason);
+    await using other = cluster.client();
+    const options = { timeoutMs: 1_000 };
+    await Promise.all([
+      expect(other.put('later', '2', options)).rejects.toThrow(),
+      expect(other.get(KEYS[0]!, options)).rejects.toThrow(),
+    ]);
+    end.abort();
+    expect(await first).toMatchObject([{ status: 'rejected' }]);
   },
   60_000,
 );

@@ -55,7 +55,7 @@ it('a member catches up on a disk without space for a second copy of the data', 
   vfs.capacityBytes = vfs.usedBytes + SLACK_BYTES;
   await cluster.startNode(away);
   await cluster.converged();
-  await world.until('its data whole', () => {
+  await world.until('its data whole', async () => {
     const { repair, reason } = cluster.node(away).status();
     return !repair.repairing && reason === undefined;
   });
@@ -66,7 +66,7 @@ it('a member that lacks disk space to catch up says how much is missing', async 
   const { away, vfs } = await leaveOneBehind(3 * KEYS);
   vfs.capacityBytes = vfs.usedBytes + SLACK_BYTES;
   await cluster.startNode(away);
-  const reason = await world.until('a reason', () => cluster.node(away).status().reason);
+  const reason = await world.until('a reason', async () => cluster.node(away).status().reason);
   expect(reason).toMatch(
     /^its disk has no space for the snapshot of 1\d MB .* free at least \d+ MB/,
   );

@@ -48,11 +48,11 @@ const RELEASES = readdirSync(SAMPLES);
 const backupOf = (release: string): string => join(SAMPLES, release, 'sample.backup.gz');
 const WITH_BACKUP = RELEASES.filter((release) => existsSync(backupOf(release)));
 /**
- * The samples with Redis keys are large, and have nearly the same contents. Of each such release,
- * CI reads the cluster or the backup, and of the previous release both.
+ * Six samples are large, and have nearly the same contents. CI reads the oldest cluster and one
+ * from the middle, and both forms of the previous release.
  */
-const SIMILAR_CLUSTERS = ['2027ef1', 'c970f60', 'c86c1dd', '93060cf'];
-const SIMILAR_BACKUPS = ['ad45459', '6e94230', 'cbb4cdc'];
+const SIMILAR_CLUSTERS = ['c970f60', 'c86c1dd', '93060cf'];
+const SIMILAR_BACKUPS = ['2027ef1', 'c970f60', 'cbb4cdc', 'c86c1dd', '93060cf'];
 
 for (const release of RELEASES) {
   const tags = SIMILAR_CLUSTERS.includes(release) ? ['release'] : [];

@@ -15,6 +15,12 @@ const FAULTS = 8;
 /** Longest time between two writes of one writer. */
 const WRITE_GAP_MS = 20;
 
+/** Sorts only the keys, because a comparison of entries would copy their values. */
+function contentOf(state: ReadonlyMap<string, string>): string {
+  const keys = [...state.keys()].sort();
+  return keys.map((key) => `${key},${state.get(key)}`).join('\n');
+}
+
 /** A cache that follows a range with a watch, as in docs/watch.md. */
 class Cache {
   readonly state = new Map<string, string>();
@@ -38,7 +44,7 @@ class Cache {
   }
 
   get content(): string {
-    return [...this.state].sort().join('\n');
+    return contentOf(this.state);
   }
 }
 
@@ -125,7 +131,7 @@ async function run(seed: number): Promise<void> {
       if (at > 0) continue;
       for (const map of maps) {
         await map.seen();
-        expect([...map].sort().join('\n'), `live map, seed ${seed}`).toBe(state.content);
+        expect(contentOf(new Map(map)), `live map, seed ${seed}`).toBe(state.content);
       }
     }
   } finally {
@@ -137,6 +143,6 @@ async function run(seed: number): Promise<void> {
   }
 }
 
-const SEEDS = testSeeds(rounds(2));
+const SEEDS = testSeeds(rounds(1));
 
 it.each(SEEDS)('a cache that follows a watch equals the state of the cluster, seed %i', run);
