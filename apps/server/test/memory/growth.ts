@@ -67,14 +67,15 @@ export async function growthOf(
       await Promise.all(Array.from({ length: atOnce }, work));
     }
     await settle();
-    return new Snapshot();
+    return new Snapshot(uncounted);
   };
   const { rounds: first, maxBytesPerRound } = SIZES[size];
   let before = await snapshotAfter(first);
   let leaks: Record<string, number> | undefined;
   for (const rounds of WINDOWS.map((times) => times * first)) {
     const after = await snapshotAfter(rounds);
-    const growing = [...after.growthSince(before, uncounted)]
+    const growing = [...after.growthSince(before)]
+      .filter(([field]) => !uncounted.has(field))
       .map(([field, bytes]) => [field, Math.round(bytes / rounds)] as const)
       .filter(([field, bytes]) => bytes > Math.max(allowed[field] ?? 0, maxBytesPerRound))
       .filter(([field]) => leaks === undefined || field in leaks);
@@ -85,63 +86,74 @@ export async function growthOf(
   return leaks!;
 }
 
-interface HeapObject {
-  /** The last field or variable on the shortest path to it. */
-  readonly field: string;
-  readonly bytes: number;
-}
-
-function takeSnapshot(): Buffer {
+function takeSnapshot(): string {
   const stream = getHeapSnapshot();
   const chunks: Buffer[] = [];
   // `read` returns only one chunk.
   for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) chunks.push(chunk);
-  return Buffer.concat(chunks);
+  return Buffer.concat(chunks).toString();
 }
 
-/** The objects that a garbage collection leaves. */
+/**
+ * The objects that a garbage collection leaves. Its tables lie outside the heap, so that the next
+ * snapshot is no larger.
+ */
 class Snapshot {
-  /** It stays outside the heap, so that the next snapshot is no larger. */
-  readonly #json: Buffer = takeSnapshot();
+  /** The bytes of each object by its id, which is the same in all snapshots. */
+  readonly #bytes: Float64Array;
+  /** By id, the last field or variable on the shortest path to the object. 0: it does not count. */
+  readonly #fields: Uint32Array;
+  readonly #fieldNames: string[] = ['', ENGINE];
 
-  /** Returns the bytes that each field has gained. An object that moves to another one adds none. */
-  growthSince(earlier: Snapshot, uncounted: ReadonlySet<string>): Map<string, number> {
-    const [before, after] = [earlier.#objects(uncounted), this.#objects(uncounted)];
-    const grown = new Map<string, number>();
-    const add = (field: string, bytes: number): void => {
-      if (!uncounted.has(field)) grown.set(field, (grown.get(field) ?? 0) + bytes);
-    };
-    for (const [id, { field, bytes }] of after) add(field, bytes - (before.get(id)?.bytes ?? 0));
-    for (const [id, { field, bytes }] of before) if (!after.has(id)) add(field, -bytes);
-    return grown;
-  }
-
-  /** Returns the objects by their ids, which are the same in all snapshots. */
-  #objects(uncounted: ReadonlySet<string>): Map<number, HeapObject> {
-    const { snapshot, nodes, edges, strings } = JSON.parse(this.#json.toString());
+  constructor(uncounted: ReadonlySet<string>) {
+    const { snapshot, nodes, edges, strings } = JSON.parse(takeSnapshot());
     // A node begins with type, name, id, size and number of edges. An edge is type, name and node.
     const width: number = snapshot.meta.node_fields.length;
     const [[nodeTypes], [edgeTypes]] = [snapshot.meta.node_types, snapshot.meta.edge_types];
-    const firstEdges = [0];
-    for (let at = 0; at < nodes.length; at += width) {
-      firstEdges.push(firstEdges.at(-1)! + 3 * nodes[at + 4]);
+    const count = nodes.length / width;
+    const firstEdges = new Uint32Array(count + 1);
+    let lastId = 0;
+    for (let node = 0; node < count; node++) {
+      firstEdges[node + 1] = firstEdges[node]! + 3 * nodes[node * width + 4];
+      lastId = Math.max(lastId, nodes[node * width + 2]);
     }
-    const objects = new Map<number, HeapObject>();
+    this.#bytes = new Float64Array(lastId + 1);
+    this.#fields = new Uint32Array(lastId + 1);
+    const numbers = new Map<string, number>();
+    const numberOf = (field: string): number =>
+      numbers.getOrInsertComputed(field, () => this.#fieldNames.push(field) - 1);
     // A breadth-first search from the root.
-    const fields = new Map([[0, ENGINE]]);
-    for (const [node, field] of fields) {
-      const [type, name] = [nodeTypes[nodes[node]], strings[nodes[node + 1]]];
+    const [queue, fields] = [new Uint32Array(count), new Uint32Array(count)];
+    fields[0] = this.#fieldNames.indexOf(ENGINE);
+    for (let next = 0, end = 1; next < end; next++) {
+      const node = queue[next]!;
+      const [type, name] = [nodeTypes[nodes[node * width]], strings[nodes[node * width + 1]]];
       const isCode = type === 'code' || type === 'object shape';
       if (isCode || (type === 'object' && uncounted.has(name))) continue;
-      objects.set(nodes[node + 2], { field, bytes: nodes[node + 3] });
+      const id = nodes[node * width + 2];
+      this.#bytes[id] = nodes[node * width + 3];
+      this.#fields[id] = fields[node]!;
       const isOwner = type === 'object' && !CONTAINERS.has(name);
-      for (let at = firstEdges[node / width]!; at < firstEdges[node / width + 1]!; at += 3) {
-        const kind = edgeTypes[edges[at]];
-        if (kind === 'weak' || fields.has(edges[at + 2])) continue;
+      for (let at = firstEdges[node]!; at < firstEdges[node + 1]!; at += 3) {
+        const [kind, to] = [edgeTypes[edges[at]], edges[at + 2] / width];
+        if (kind === 'weak' || fields[to] !== 0) continue;
         const isNamed = isOwner && (kind === 'property' || kind === 'context');
-        fields.set(edges[at + 2], isNamed ? `${name}.${strings[edges[at + 1]]}` : field);
+        fields[to] = isNamed ? numberOf(`${name}.${strings[edges[at + 1]]}`) : fields[node]!;
+        queue[end++] = to;
       }
     }
-    return objects;
+  }
+
+  /** Returns the bytes that each field has gained. An object that moves to another one adds none. */
+  growthSince(earlier: Snapshot): Map<string, number> {
+    const grown = new Map<string, number>();
+    for (let id = 0; id < Math.max(this.#bytes.length, earlier.#bytes.length); id++) {
+      const bytes = (this.#bytes[id] ?? 0) - (earlier.#bytes[id] ?? 0);
+      if (bytes === 0) continue;
+      const owner = this.#fields[id] ? this : earlier;
+      const field = owner.#fieldNames[owner.#fields[id]!]!;
+      grown.set(field, (grown.get(field) ?? 0) + bytes);
+    }
+    return grown;
   }
 }
