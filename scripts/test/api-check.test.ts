@@ -168,7 +168,7 @@ it('the API page has a sentence for each name, hides internals, and reports a na
   expect(undescribed).toEqual(['a Store.close', 'a Options']);
 });
 
-it('the reference leads with the names for applications, and has no internals', () => {
+it('the reference leads with the names for applications, and has no internals', { tags: 'release' }, () => {
   const folder = makeFolder({});
   const script = join(import.meta.dirname, '../api/reference.ts');
   execFileSync(process.execPath, [script, 'packages/storage', folder]);
@@ -180,4 +180,4 @@ it('the reference leads with the names for applications, and has no internals', 
   const page = readFileSync(join(folder, file), 'utf8');
   expect(page).toContain('getManyInto');
   expect(page).not.toMatch(/reachesSegment|ColdReads|setFloor/);
-}, 120_000);
+});

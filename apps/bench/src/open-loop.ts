@@ -1,7 +1,7 @@
 import { untilAborted } from '@dle/common/internal';
 import type { ProcessCluster } from '@dle/server/testing';
 import { atRate, latenciesOf, longestGapMs, type Paced } from './at-rate.js';
-import { type RoundOptions, warmUp } from './comparer.js';
+import { type RoundOptions, shareOf, warmUp } from './comparer.js';
 import { BUSY, ClusterWork, NODES, WARM_UP_MS, withCluster } from './dle-cluster.js';
 import { drive, type Operate, type Round } from './drive.js';
 import type { BenchComponents } from './in-turns.js';
@@ -97,7 +97,7 @@ async function highestRate(
 ): Promise<number> {
   const count = LONG_ROUND * operations;
   const round = (maxMs: number) => drive(operate, { inFlight: BUSY, count, maxMs, signal });
-  await warmUp(round, compileMs);
+  await warmUp(round, compileMs * shareOf(operations));
   const all: Round[] = [];
   while (all.length < rounds) all.push(await round(roundMs));
   return summarize(all).operationsPerSecond;

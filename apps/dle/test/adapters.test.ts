@@ -38,8 +38,10 @@ const { execute } = await suites.testAdapter({
     suites.normalTestSuite(),
     suites.authFlowTestSuite(),
     suites.caseInsensitiveTestSuite(),
-    suites.joinsTestSuite(),
-    suites.uuidTestSuite(),
+    // These two repeat the normal suite with other options.
+    ...(vitest.TestRunner.matchesTags(['release'])
+      ? [suites.joinsTestSuite(), suites.uuidTestSuite()]
+      : []),
   ],
 });
 execute();

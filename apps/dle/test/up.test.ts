@@ -207,6 +207,7 @@ it(
 
 it(
   'dle up reports a replaced node, and does not start the new one',
+  { tags: 'release', timeout: TIMEOUT_MS },
   async () => {
     const dataDir = makeDataDir();
     const port = Number(await firstOfFreePorts(4));
@@ -235,7 +236,6 @@ it(
     expect(out).toContain(`  node 2  ${at(1)}  removed from the cluster\n`);
     expect(out).toContain(`  node 4  ${at(3)}  added later: start it with dle-server\n`);
   },
-  TIMEOUT_MS,
 );
 
 /** Starts one node, and returns when `dle up` waits for Ctrl-C. */
@@ -404,6 +404,7 @@ it(
 
 it(
   'dle up starts a node and a cluster that have tokens, with and without one',
+  { tags: 'release', timeout: TIMEOUT_MS },
   async () => {
     const dataDir = makeDataDir();
     const port = await firstOfFreePorts(3);
@@ -428,7 +429,6 @@ it(
     expect(await dle(...up)).toMatchObject({ code: 0, out: expect.stringContaining('Look at it') });
     expect(await untilKnown('put', 'k', 'v', ...at, ...token)).toMatchObject({ code: 0 });
   },
-  TIMEOUT_MS,
 );
 
 it('lastLine skips empty lines and the version of Node', () => {

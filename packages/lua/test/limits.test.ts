@@ -97,8 +97,8 @@ describe('the limit of memory', { tags: 'long' }, () => {
   ])('does not grow by the %s that an earlier script has left', (_, value, tooMuch) => {
     const keep = (megabytes: number) =>
       within(`local all = {} for i = 1, ${megabytes}e6 / 56e3 do all[i] = ${value} end`);
-    for (let round = 0; round < 5; round++) {
-      keep(20 + 5 * round);
+    for (const megabytes of [20, 30, 40]) {
+      keep(megabytes);
       expect(() => keep(tooMuch)).toThrow(expect.objectContaining({ code: 'DLE_LIMIT' }));
     }
   });

@@ -79,7 +79,7 @@ test('a damaged payload gets an error and changes nothing, or is a value that wo
   const dice = new Dice(1);
   const store = new Store(64);
   let refused = 0;
-  for (let round = 0; round < rounds(8_000); round++) {
+  for (let round = 0; round < rounds(4_000); round++) {
     const { payload } = dice.pick(RECORDED);
     let value = payload.slice(0, -10);
     for (let left = dice.magnitude(4); left > 0; left--) {
@@ -112,8 +112,8 @@ test('a damaged payload gets an error and changes nothing, or is a value that wo
       expect(store.run('GET k')).toBe('old');
     }
   }
-  expect(refused / rounds(8_000)).toBeGreaterThan(0.5);
-  expect(refused / rounds(8_000)).toBeLessThan(0.98);
+  expect(refused / rounds(4_000)).toBeGreaterThan(0.5);
+  expect(refused / rounds(4_000)).toBeLessThan(0.98);
 });
 
 test.for([

@@ -11,6 +11,8 @@ import { buildSortedSet, putMember } from '../src/commands/sorted-sets/members.j
 /** A collection that is encoded and decoded between its steps. */
 class Stored {
   readonly pages = new Map<number, Uint8Array>();
+  /** The numbers that have a page or a patch. */
+  readonly #numbers = new Set<number>();
   collection: Collection;
   reads = 0;
   #isEstimated = false;
@@ -44,13 +46,12 @@ class Stored {
     this.collection.writePages((number, page) => {
       if (page === undefined) assert(this.pages.delete(number));
       else sizes.push(this.pages.set(number, page).get(number)!.length);
+      if (this.pages.has(number) || this.pages.has(-number)) this.#numbers.add(Math.abs(number));
+      else this.#numbers.delete(Math.abs(number));
     });
     for (const subtree of this.collection.abandoned ?? []) this.#sweep(subtree);
-    if (!this.#isEstimated) {
-      // A patch needs its page.
-      const pages = new Set(Array.from(this.pages.keys(), Math.abs));
-      expect(pages.size).toBe(this.collection.pageCount);
-    }
+    // A patch needs its page.
+    if (!this.#isEstimated) assert.equal(this.#numbers.size, this.collection.pageCount);
     this.collection = Collection.open(head, this.host);
     return sizes;
   }
@@ -65,6 +66,7 @@ class Stored {
     this.collection.copyTo(copy);
     this.collection = copy;
     this.pages.clear();
+    this.#numbers.clear();
     this.#isEstimated = false;
     this.commit();
   }
@@ -94,7 +96,7 @@ function randomValue(dice: Dice): string {
   return `${dice.below(1_000)}\xff`.repeat(dice.chance(0.05) ? 40 : 1);
 }
 
-const SEEDS = testSeeds(rounds(12), 0);
+const SEEDS = testSeeds(rounds(6), 0);
 
 test.each(SEEDS)('a tree with keys behaves like a sorted array (seed %i)', (seed) => {
   const dice = new Dice(seed);

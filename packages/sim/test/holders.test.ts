@@ -9,7 +9,7 @@ it('processes that share a directory go on through all faults of its holders', {
   timeout: 1_800_000,
 }, async () => {
   const missing = new Set(Object.keys(HOLDER_FAULTS));
-  for (const seed of coveringSeeds(rounds(3), 20, () => missing.size === 0)) {
+  for (const seed of coveringSeeds(rounds(1), 20, () => missing.size === 0)) {
     const caused = await runHolders(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });

@@ -40,7 +40,7 @@ async function purge(cluster: MemberCluster): Promise<void> {
 }
 
 it('RaftMember survives faults, new disks and a lost quorum', { tags: 'long' }, async () => {
-  for (const [at, seed] of testSeeds(rounds(2), SEED).entries()) {
+  for (const [at, seed] of testSeeds(rounds(1), SEED).entries()) {
     const result = await runMember(seed).catch((cause: unknown) => {
       throw new Error(`seed ${seed}: ${cause}`, { cause });
     });

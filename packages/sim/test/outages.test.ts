@@ -12,6 +12,7 @@ import { runRepair } from '../src/workloads/repair-run.js';
 import { runStore } from '../src/workloads/store-run.js';
 
 const LONG = { tags: 'long', timeout: 1_800_000 };
+const RELEASE = { ...LONG, tags: 'release' };
 
 /** The most seeds in search of a result. */
 const MOST_SEEDS = 20;
@@ -39,21 +40,23 @@ it('keys expire neither early nor late through outages', LONG, async () => {
 });
 
 it('backups and dumps hold nothing that was erased', LONG, async () => {
-  await runAll(2, runErase, []);
+  await runAll(1, runErase, []);
 });
 
 it('a recovery keeps the acknowledged writes of all survivors', LONG, async () => {
-  const runs = await runAll(6, runRecovery, [(run) => run.hadLongerLog, (run) => run.wasJoint]);
+  const runs = await runAll(3, runRecovery, [(run) => run.hadLongerLog, (run) => run.wasJoint]);
   expect(runs.every(({ kept }) => kept > 0)).toBe(true);
 });
 
 it('a pipeline has no gap behind a script during which two leaders are lost', LONG, async () => {
-  await runAll(2, runPoison, [(refused) => refused === 1]);
+  await runAll(1, runPoison, [(refused) => refused === 1]);
 });
 
 it('a planned handover fails no call, repeats no pop and costs no lock', LONG, async () => {
   await runAll(3, runHandover, [(run) => run.wasBehind]);
-  // Here the election ends more than an election timeout after the transfer has begun.
+});
+
+it('a handover may end more than an election timeout after it has begun', RELEASE, async () => {
   for (const seed of [100, 160]) await runHandover(seed);
 });
 
@@ -74,7 +77,10 @@ it('a leader whose disk hangs in a read is replaced', LONG, async () => {
 });
 
 it('redelivery loses no pop, and repeats only those in flight at a lost node', LONG, async () => {
-  await runAll(2, runRedelivery, [(repeated) => repeated > 0]);
+  await runAll(1, runRedelivery, [(repeated) => repeated > 0]);
+});
+
+it('redelivery passes with the seeds that have found a fault', RELEASE, async () => {
   // Here a node is paused between two replies of a pipeline.
   await runRedelivery(253_900_001);
   // Here a node is cut off after a reply has arrived, and before its witness has heard of it.

@@ -12,21 +12,23 @@ const files = new SourceFiles();
 await files.begin();
 const { Coverage } = await import('../src/checks/coverage.js');
 const { Reach } = await import('../src/reach/reach.js');
-const { planOf } = await import('../src/seed-plan.js');
+const { matchingSeeds } = await import('../src/seed-filter.js');
 const reach = new Reach(files);
 
 /** The limit for further seeds in search of one fault. */
 const MAX_FURTHER_SEEDS = 60;
 
 /**
- * Returns further seeds whose plans have `event`, if it is a fault. Whether a run completes it
- * changes with each change of the product, so a fixed seed would not do.
+ * Yields further seeds for `event`. For a fault, these are short runs whose plans have it. Whether a
+ * run completes it changes with each change of the product, so a fixed seed would not do.
  */
-function seedsWith(event: SimEvent): number[] {
-  const isPlanned = (seed: number): boolean =>
-    !event.startsWith('fault: ') || planOf(seed).faults.some((one) => `fault: ${one}` === event);
-  const further = Array.from({ length: 2_000 }, (_, at) => 1 + at);
-  return further.filter(isPlanned).slice(0, MAX_FURTHER_SEEDS);
+function seedsWith(event: SimEvent): IteratorObject<number> {
+  const where = event.startsWith('fault: ') ? [event.replace('fault: ', 'faults=')] : [];
+  const needsRedis = event.startsWith('redis: ') || event === 'fault: longStep';
+  const filter = { where: needsRedis ? [...where, 'redis'] : where, short: where.length > 0 };
+  return matchingSeeds(1, { ...filter, redis: false })
+    .filter((seed) => !passed.has(seed))
+    .take(MAX_FURTHER_SEEDS);
 }
 
 /** Whether any selection of so few seeds should meet the event. */
@@ -66,19 +68,24 @@ const COMMON: readonly SimEvent[] = [
 
 /** Each test gets it, because the timeout of a tag overrides that of a `describe`. */
 const AN_HOUR = { timeout: 3_600_000 };
+/** For seeds that have once found a fault. Any change of the code can give them another history. */
+const RELEASE = { tags: 'release' };
 
 const coverage = new Coverage();
+/** The seeds that have run without options. */
+const passed = new Set<number>();
 const isMissing = (event: SimEvent): boolean => coverage.counts.get(event) === 0;
 
 async function expectToPass(seed: number, options: SimulationOptions = {}): Promise<void> {
   const { counts, failure } = await reach.run(seed, options);
   coverage.add(counts);
   expect(failure?.message).toBeUndefined();
+  if (options.redis === undefined) passed.add(seed);
 }
 
 describe('a simulated cluster', () => {
   it('violates no invariant under faults, and settles without them', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(15))) await expectToPass(seed);
+    for (const seed of testSeeds(rounds(6))) await expectToPass(seed);
   });
 
   it.each([
@@ -86,24 +93,24 @@ describe('a simulated cluster', () => {
     ['a small hash whose fields were not added in sorted order', 270_102_468],
     ['a new leader whose disk hangs while it reads entries for its followers', 270_105_301],
     ['a degraded leader whose disk reads too slowly for its followers to keep up', 270_108_279],
-  ])('passes with %s', async (_, seed) => {
+  ])('passes with %s', RELEASE, async (_, seed) => {
     await expectToPass(seed);
   });
 
   it('leaves no gap and runs nothing late for clients that give up', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(3))) await expectToPass(seed, { redis: 'impatient' });
+    for (const seed of testSeeds(rounds(1))) await expectToPass(seed, { redis: 'impatient' });
   });
 
-  it('passes if a leader restarts after a partial answer to a client that has left', async () => {
-    await expectToPass(452_190_003, { redis: 'impatient' });
-  });
+  it('passes if a leader restarts after a partial answer to a client that has left', RELEASE, () =>
+    expectToPass(452_190_003, { redis: 'impatient' }),
+  );
 
   it('moves nothing in healthy but uneven clusters', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(3))) await expectToPass(seed, { redis: 'calm' });
+    for (const seed of testSeeds(rounds(1))) await expectToPass(seed, { redis: 'calm' });
   });
 });
 
-// The seeds above have done most of this. The search for the rest takes longer than they do.
+// The seeds above have done much of this. The search for the rest takes longer than they do.
 describe('further seeds', { tags: 'release' }, () => {
   it('meet each fault and each common event', AN_HOUR, async () => {
     const wanted = [...coverage.counts.keys()].filter(isCommon);

@@ -10,6 +10,7 @@ import { simulate } from '../src/simulation.js';
 /** The most seeds in search of a failure. */
 const SEEDS = 60;
 const LONG = { tags: 'long', timeout: 1_200_000 };
+const RELEASE = { ...LONG, tags: 'release' };
 
 describe('a simulated cluster', () => {
   // The second seed has Redis clients.
@@ -17,7 +18,7 @@ describe('a simulated cluster', () => {
     expect((await runSeed(seed, {})).failure?.message).toBeUndefined();
   });
 
-  it('accepts a map without an expired key, and the rest of a partial call', LONG, async () => {
+  it('accepts a map without an expired key, and the rest of a partial call', RELEASE, async () => {
     expect((await runSeed(41_770_025, {})).failure?.message).toBeUndefined();
     expect((await runSeed(41_770_001, { redis: 'impatient' })).failure?.message).toBeUndefined();
   });

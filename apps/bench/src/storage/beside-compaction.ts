@@ -10,6 +10,9 @@ const BATCH_PUTS = 1_000;
 const OVERWRITTEN = 0.5;
 const READS_A_TURN = 100;
 const MAX_READS = 4_000_000;
+const MAX_READ_MS = 2_000;
+/** Limits the duration of the reads to a millisecond for each this many keys. */
+const KEYS_A_READ_MS = 20;
 
 interface ReadPhase {
   readonly reads: number;
@@ -68,14 +71,15 @@ export async function readBesideCompaction(
     const end = performance.now() + ms;
     return () => performance.now() < end;
   };
-  await readWhile(forMs(1_000));
-  const idle = await readWhile(forMs(2_000));
+  const readMs = Math.min(MAX_READ_MS, keys / KEYS_A_READ_MS);
+  await readWhile(forMs(readMs / 2));
+  const idle = await readWhile(forMs(readMs));
   const compaction = store.compact().finally(() => {
     running = false;
   });
   const compacting = await readWhile(() => running);
   await compaction;
-  const afterwards = await readWhile(forMs(2_000));
+  const afterwards = await readWhile(forMs(readMs));
   const { bytesWritten } = store.stats().compaction;
   await store.close();
   return { idle, compacting, afterwards, compactedBytes: bytesWritten };

@@ -46,8 +46,6 @@ function startWith(PATH: string | undefined, words: readonly string[]): ChildPro
       DLE_TEST_REDIS: undefined,
       INIT_CWD: directory,
       TMPDIR: directory,
-      // The nodes would leave their compile cache there.
-      NODE_DISABLE_COMPILE_CACHE: '1',
     },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { cpSync, readdirSync, readlinkSync, renameSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { rounds } from '@dle/common/test-support';
 import { freePorts } from '@dle/server/test-support';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type Client, connect, createNode, LogStore, open } from '../../dist/index.js';
@@ -101,7 +102,7 @@ it.each(['auto', '0'])(
     const read = reader.asker();
     const firstSegment = '0000000000000001.segment';
     await read('(async () => { for (let n = 0; n < 500; n++) await db.get("turn"); })()');
-    for (let turn = 1, after = 0; after < 100; turn++) {
+    for (let turn = 1, after = 0; after < rounds(50); turn++) {
       const value = `"${turn}".padEnd(150_000)`;
       await ask(
         `db.txn({ do: [{ put: "turn", value: "${turn}" }, { put: "at/${turn % 20}", value: ${value} }] })`,
@@ -207,7 +208,7 @@ it('a read that has to catch up does not see a later write of its client', async
   const ask = (await Program.start(directory, OBEY)).asker();
   const db = await opened(directory);
   for (const endsAt = Date.now() + 500; Date.now() < endsAt;) await db.get('token');
-  for (let round = 0; round < 4; round++) {
+  for (let round = 0; round < rounds(2); round++) {
     await db.put('token', 'secret');
     await ask(
       'Promise.all(Array.from({ length: 30_000 }, (_, n) => db.put("at/" + n, "x".repeat(100)))).then(() => 0)',

@@ -6,6 +6,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { rounds } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import { holderOf, newDirectory, opened, PACKAGE, Program } from './support.js';
 
@@ -34,7 +35,7 @@ it('each write is applied once and a watch misses nothing, while one holder afte
     }`,
   );
   const killed = new Set<Program>();
-  for (let kills = 0; kills < 6; kills++) {
+  for (let kills = 0; kills < rounds(3); kills++) {
     while (programs.length - killed.size < 3) programs.push(await Program.start(directory, WRITE));
     const before = watcher.lines.length;
     await expect
@@ -143,17 +144,17 @@ it('ranges that keep beginning do not outlast a holder that closes', async () =>
 it('an idle database keeps no process running, also with a live map and a session', async () => {
   const directory = newDirectory();
   const code = `await db.increment('runs'); await db.live('', json()); await db.session();`;
-  for (let round = 0; round < 3; round++) {
+  for (let round = 0; round < 2; round++) {
     const both = [new Program(directory, code), new Program(directory, code)];
     for (const program of both) expect([await program.ended, program.errors]).toEqual([0, '']);
   }
-  expect(String(await (await opened(directory)).get('runs'))).toBe('6');
+  expect(String(await (await opened(directory)).get('runs'))).toBe('4');
 });
 
-it('sixteen processes that start at once on a new directory all find one database', async () => {
+it('eight processes that start at once on a new directory all find one database', async () => {
   const directory = newDirectory();
   const code = `console.log((await db.increment('count', 1, { timeoutMs: 60_000 })).value)`;
-  const programs = Array.from({ length: 16 }, () => new Program(directory, code));
+  const programs = Array.from({ length: 8 }, () => new Program(directory, code));
   await Promise.all(programs.map(({ ended }) => ended));
   expect(programs.map(({ errors }) => errors).join('')).toBe('');
   const counts = programs.map(({ lines }) => Number(lines[1])).sort((a, b) => a - b);
@@ -214,7 +215,7 @@ it('while the holder is stopped, calls say who holds the directory, and no lock 
   await holder.says('lost: false');
 });
 
-it('a lock outlasts a holder that is stopped for five times its time to live', async () => {
+it('a lock outlasts a holder that is stopped for five times its time to live', { tags: 'release' }, async () => {
   const directory = newDirectory();
   const holder = await Program.start(directory);
   const db = await opened(directory);

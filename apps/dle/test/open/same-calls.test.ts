@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { testSeeds } from '@dle/common/test-support';
+import { rounds, testSeeds } from '@dle/common/test-support';
 import { STEADY_ELECTION_MS } from '@dle/server/test-support';
 import { ProcessCluster } from '@dle/server/testing';
 import * as fc from 'fast-check';
@@ -84,7 +84,7 @@ describe.each(Object.keys(PLACES) as (keyof typeof PLACES)[])('in %s', (name) =>
         model.has(prefix),
       ]);
     });
-    await fc.assert(property, { seed: testSeeds(1)[0]!, numRuns: 60 });
+    await fc.assert(property, { seed: testSeeds(1)[0]!, numRuns: rounds(25) });
   });
 
   it('a reader owns what it gets, at every level and size', async () => {

@@ -369,12 +369,7 @@ const IN_THE_CLUSTER: Record<string, Use> = {
   },
 };
 
-const GROUPS: readonly (readonly [name: string, uses: Record<string, Use>, atOnce?: number])[] = [
-  ['connections', CONNECTIONS],
-  ['the commands of Redis', AT_THE_REDIS_PORT],
-  ['the calls of a client', AT_THE_OWN_PORT],
-  ['changes in the cluster', IN_THE_CLUSTER, 1],
-];
+const UNDER_ONE_LEADER = { ...CONNECTIONS, ...AT_THE_REDIS_PORT, ...AT_THE_OWN_PORT };
 
 const IGNORED = [
   // The simulation: its disks, its cancelled timers, and what stays of killed processes.
@@ -388,8 +383,13 @@ const IGNORED = [
   // This one has at most 64 buffers, and gains one whenever more scans than ever run at once.
   'system / Context.SPARE',
 ];
-/** A node remembers 65,536 cursors. A round leaves two, and a copy of each. */
-const ALLOWED = { 'Positions.#cursors': 4 * 24, 'Positions.#positions': 4 * 64 };
+const ALLOWED = {
+  // A node remembers 65,536 cursors. A round leaves two, and a copy of each.
+  'Positions.#cursors': 4 * 24,
+  'Positions.#positions': 4 * 64,
+  // The logs gain a segment now and then. A file that each round left open would take far more.
+  'MemFile.#disk': 100,
+};
 
 async function expectNoGrowth(
   uses: Record<string, Use>,
@@ -434,11 +434,16 @@ async function expectNoGrowth(
   expect(records.at(-1)! - records[0]!).toBeLessThan(50);
 }
 
-// The test needs most of a minute of processor time. The timeout leaves room for a busy machine.
+// The test needs half a minute of processor time. The timeout leaves room for a busy machine.
 it('nothing grows with a few rounds of each use', { timeout: 900_000 }, () =>
-  expectNoGrowth(Object.assign({}, ...GROUPS.map(([, uses]) => uses)), 'small', 1),
+  expectNoGrowth({ ...UNDER_ONE_LEADER, ...IN_THE_CLUSTER }, 'small', 1),
 );
 
-for (const [name, uses, atOnce] of GROUPS) {
-  it(`nothing grows with ${name}`, { tags: 'release' }, () => expectNoGrowth(uses, 'full', atOnce));
-}
+// These two are apart, because a change of leader frees what only a leader keeps.
+it('nothing grows with many rounds of connections, commands and calls', { tags: 'release' }, () =>
+  expectNoGrowth(UNDER_ONE_LEADER, 'full'),
+);
+
+it('nothing grows with many changes in the cluster', { tags: 'release' }, () =>
+  expectNoGrowth(IN_THE_CLUSTER, 'full', 1),
+);

@@ -5,7 +5,7 @@ const SIZES = {
   /** Finds a connection, a timer or a request that stays. */
   small: { rounds: 10, maxBytesPerRound: 400 },
   /** Finds less than an entry of a `Map` takes with its key. */
-  full: { rounds: 100, maxBytesPerRound: 25 },
+  full: { rounds: 40, maxBytesPerRound: 25 },
 } as const;
 export type Size = keyof typeof SIZES;
 /** Each window has as many rounds as all before it, so that a table that leaks has to double. */

@@ -8,7 +8,7 @@ import { testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { LONG_WAIT_MS, onSmallNodes, type SmallNodes } from './small-nodes.js';
+import { inTurn, LONG_WAIT_MS, onSmallNodes, type SmallNodes } from './small-nodes.js';
 
 /* Small requests whose replies or entries are large. All replies together would kill a node. */
 
@@ -121,11 +121,11 @@ async function crowd(
 describe(`nodes in 256 MiB serve ${CLIENTS} clients that each get 7 MB`, () => {
   const run = onSmallNodes({ mib: 256, hasTls: false, fill });
   const dice = new Dice(testSeeds(1)[0]!, 1);
-  for (const name of [...Object.keys(OF_REDIS), ...Object.keys(OF_CLIENT)]) {
-    // A release run has each kind of call at one of the two roles.
+  for (const [at, name] of Object.keys({ ...OF_REDIS, ...OF_CLIENT }).entries()) {
+    // A release run has a kind of call at one of the two roles.
     const drawn = dice.pick(['leader', 'follower']);
     for (const role of ['leader', 'follower'] as const) {
-      const tier = IN_CI[name] === role ? 'long' : role === drawn ? 'release' : 'soak';
+      const tier = IN_CI[name] === role ? 'long' : role === drawn ? inTurn(at) : 'soak';
       it(`by ${name}, at a ${role}`, { tags: tier }, (test) =>
         run(test, async (nodes) => {
           const id = await nodes.idOf(role);

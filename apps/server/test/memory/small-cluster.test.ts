@@ -2,11 +2,11 @@
 
 import { rmdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, type TestContext, vi } from 'vitest';
 import { ProcessCluster } from '../../src/testing/index.js';
 import { STEADY_ELECTION_MS } from '../support/eventually.js';
 import { createCgroup, entering, memoryMb, NO_CGROUP } from './cgroups.js';
+import { inTurn } from './small-nodes.js';
 
 const LONG_WAIT_MS = 150_000;
 
@@ -38,25 +38,32 @@ async function expectAllWell(cluster: ProcessCluster): Promise<void> {
   expect(cluster.servers.filter(({ running }) => !running)).toEqual([]);
 }
 
+/** Sends one pipeline to the leader. A client library would take as much time as a node does. */
+async function expectAllOk(cluster: ProcessCluster, commands: readonly string[]): Promise<void> {
+  const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
+  socket.write(`${commands.join('\r\n')}\r\nQUIT\r\n`);
+  const replies = (await socket.toArray()).join('');
+  expect(replies.replaceAll('+OK\r\n', '').slice(0, 500)).toBe('');
+  expect(replies.length).toBe('+OK\r\n'.length * (commands.length + 1));
+}
+
+const numbers = (from: number, count: number) => Array.from({ length: count }, (_, n) => from + n);
+
 it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time', async (test) => {
   const { cluster } = await smallCluster(test);
-  const commands = 8_000;
-  const send = async (sender: number): Promise<string> => {
-    const socket = connect(cluster.redisPorts[0]!, '127.0.0.1');
-    const sets = Array.from({ length: commands }, (_, n) => `SET ${sender}:${n} 1 EX 999\r\n`);
-    socket.write(`${sets.join('')}QUIT\r\n`);
-    return (await socket.toArray()).join('');
-  };
-  const replies = await Promise.all(Array.from({ length: 20 }, (_, sender) => send(sender)));
-  const allOk = '+OK\r\n'.repeat(commands + 1);
-  expect(replies.filter((text) => text !== allOk).length).toBe(0);
+  const send = (sender: number): Promise<void> =>
+    expectAllOk(
+      cluster,
+      numbers(0, 8_000).map((n) => `SET ${sender}:${n} 1 EX 999`),
+    );
+  await Promise.all(numbers(0, 20).map(send));
   await expectAllWell(cluster);
 });
 
 for (const [name, role, tags] of [
   ['put', 'leader', 'soak'],
-  ['del', 'leader', 'release'],
-  ['put', 'follower', 'release'],
+  ['del', 'leader', inTurn(0)],
+  ['put', 'follower', inTurn(1)],
   ['del', 'follower', 'soak'],
 ] as const) {
   it(`nodes in 256 MiB serve 50 clients that each call ${name} for 4,000 sessions at once, at a ${role}`, {
@@ -81,20 +88,17 @@ for (const [name, role, tags] of [
 }
 
 const SESSIONS = 1_000_000;
+const PIPELINE = 2_000;
 const keyOf = (n: number): string => `sess:${(Math.imul(n, 2654435761) >>> 0).toString(16)}`;
 const sessionOf = (n: number): string => `{"user":${n},"csrf":"${keyOf(n + 7)}"}`.padEnd(200);
-const numbers = (from: number, count: number) => Array.from({ length: count }, (_, n) => from + n);
 
 it('nodes in 256 MiB hold a million sessions through a backup, a kill and a new node', {
   tags: 'release',
 }, async (test) => {
   const { cluster, start } = await smallCluster(test);
-  const redis = new Redis(cluster.redisPorts[0]!, '127.0.0.1', { retryStrategy: () => null });
-  onTestFinished(() => redis.disconnect());
-  for (let from = 0; from < SESSIONS; from += 500) {
-    const sets = numbers(from, 500).map((n) => ['set', keyOf(n), sessionOf(n), 'EX', 86_400]);
-    const replies = await redis.pipeline(sets).exec();
-    expect(replies!.find(([error]) => error !== null)).toBeUndefined();
+  for (let from = 0; from < SESSIONS; from += PIPELINE) {
+    const sets = numbers(from, PIPELINE).map((n) => `SET ${keyOf(n)} '${sessionOf(n)}' EX 86400`);
+    await expectAllOk(cluster, sets);
   }
 
   await using client = cluster.client();

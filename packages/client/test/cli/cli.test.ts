@@ -9,7 +9,7 @@ import { READ_LEVELS } from '@dle/protocol/internal';
 import { describe, expect, it, vi } from 'vitest';
 import { run } from '../../src/cli/run.js';
 import { startNode } from '../support/cluster.js';
-import { runDle, runHere } from '../support/run-dle.js';
+import { runDle, runHere, UNBUNDLED } from '../support/run-dle.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
 import { silence, TestNode } from '../support/test-node.js';
 
@@ -29,14 +29,14 @@ describe('the command line', () => {
     const up = vi.fn();
     await run(['up'], [{ command: 'up', describe: 'Start a cluster', handler: up }]);
     expect(up).toHaveBeenCalledOnce();
-    expect(await runDle(NOWHERE, ['up', '--nodes', '3'])).toMatchObject({
+    expect(await runDle(NOWHERE, ['up', '--nodes', '3'], '', UNBUNDLED)).toMatchObject({
       code: 1,
       stderr: 'dle: DLE_INVALID_ARGUMENT: install the package dle to use "dle up"\n',
     });
   });
 
   it('prints help', async () => {
-    const help = await runDle(NOWHERE, ['--help']);
+    const help = await runDle(NOWHERE, ['--help'], '', UNBUNDLED);
     expect(help).toMatchObject({ code: 0, stderr: '' });
     for (const command of [
       'put',
@@ -56,7 +56,7 @@ describe('the command line', () => {
     const loadHelp = await runDle(NOWHERE, ['load', '--help']);
     expect(loadHelp).toMatchObject({ code: 0, stderr: '' });
     expect(loadHelp.stdout.toString()).toContain('--concurrency');
-    const version = await runDle(NOWHERE, ['--version']);
+    const version = await runDle(NOWHERE, ['--version'], '', UNBUNDLED);
     expect(version.stdout.toString()).toMatch(/^\d+\.\d+\.\d+\n$/);
   });
 
@@ -117,7 +117,7 @@ describe('the command line', () => {
 describe('dle put, get, del', () => {
   it('store, print and delete a value', async () => {
     const { address } = await startNode();
-    const put = await runDle(address, ['put', 'Zürich', 'Bellevue']);
+    const put = await runDle(address, ['put', 'Zürich', 'Bellevue'], '', UNBUNDLED);
     expect(put).toMatchObject({ code: 0, stderr: '' });
     expect(put.stdout.toString()).toBe('stored at revision 1\n');
     const get = await runDle(address, ['get', 'Zürich']);

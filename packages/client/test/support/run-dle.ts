@@ -3,8 +3,9 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import { run } from '../../src/cli/run.js';
 
-/** The built command, as users start it. */
-const DLE = join(import.meta.dirname, '../../bin/dle.js');
+const OWN_BIN = join(import.meta.dirname, '../../bin');
+/** For `runDle`: the command of this package, also where the bundle of `dle` is at hand. */
+export const UNBUNDLED = { DLE_TEST_BIN: OWN_BIN };
 
 export interface Outcome {
   readonly code: number | null;
@@ -25,7 +26,9 @@ export function startDle(
 ): RunningDle {
   const { FORCE_COLOR: _, ...inherited } = process.env;
   const env = { ...inherited, DLE_ENDPOINTS: endpoints, ...variables };
-  const child = spawn(process.execPath, [DLE, ...words], { env });
+  // The bundle starts in a third of the time.
+  const program = join(variables.DLE_TEST_BIN ?? inherited.DLE_TEST_BIN ?? OWN_BIN, 'dle.js');
+  const child = spawn(process.execPath, [program, ...words], { env });
   const stdout: Buffer[] = [];
   let stderr = '';
   child.stdout.on('data', (chunk: Buffer) => stdout.push(chunk));

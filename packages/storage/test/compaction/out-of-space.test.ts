@@ -1,5 +1,5 @@
 import { isDleError, SeededRandom } from '@dle/common';
-import { testSeeds, turns } from '@dle/common/test-support';
+import { rounds, testSeeds, turns } from '@dle/common/test-support';
 import { expect, it } from 'vitest';
 import type { LogStore, LogStoreOptions } from '../../src/index.js';
 import { keyOf } from '../support/compacting.js';
@@ -106,7 +106,7 @@ const KINDS: readonly ((table: number, n: number) => string)[] = [
 ];
 
 /** With the fixed seeds, a recovery ended while puts still failed, and a manifest did not fit. */
-it.each([376_800_001, 9_058, ...testSeeds(4)])(
+it.each([376_800_001, 9_058, ...testSeeds(rounds(1))])(
   'deletes free a full disk, however well each part of the data compresses: seed %i',
   { tags: 'long' },
   async (seed) => {

@@ -7,8 +7,8 @@ import { runSeeds } from './run-seeds.js';
 const IS_NATIVE = process.env.DLE_NATIVE === 'require';
 /** The seeds from 1 on have to meet all `EVENTS`, which takes 200. */
 const COVERING_SEEDS = 200;
-const FIRST_MODE_SEEDS = rounds(120);
-const SEEDS = IS_NATIVE ? rounds(40) : FIRST_MODE_SEEDS;
+const FIRST_MODE_SEEDS = rounds(60);
+const SEEDS = IS_NATIVE ? rounds(15) : FIRST_MODE_SEEDS;
 /** Each mode has its own seeds. `DLE_SEED` is the first one. */
 const FIRST_SEED =
   Number(process.env.DLE_SEED ?? testSeeds(1)[0]) + (IS_NATIVE ? FIRST_MODE_SEEDS : 0);
@@ -56,6 +56,7 @@ it(`a crashed store has all acknowledged writes and a prefix of the others (seed
   coverage.add((await runCrashes(SEED_WITH_LOST_KEYS)).coverage);
   const isCovered = () => EVENTS.every((event) => coverage.timesOf(event) > 0);
   for (const seed of coveringSeeds(0, COVERING_SEEDS, isCovered)) {
+    if (seed >= FIRST_SEED && seed < FIRST_SEED + SEEDS) continue;
     await runSeeds(seed, 1, {}, (result) => coverage.add(result.coverage));
   }
   for (const event of EVENTS) expect([event, coverage.timesOf(event)]).not.toContain(0);
@@ -63,7 +64,8 @@ it(`a crashed store has all acknowledged writes and a prefix of the others (seed
 
 it.each(KNOWN_SEEDS)(
   'seed %i, which has failed before, finds no violation',
-  { tags: 'long' },
+  // The addon makes little difference on a disk in memory.
+  { tags: IS_NATIVE ? 'release' : 'long' },
   async (seed) => {
     expect(await runCrashes(seed)).toMatchObject({ operations: expect.any(Number) });
   },

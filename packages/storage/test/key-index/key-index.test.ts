@@ -1,6 +1,7 @@
 // @module-tag long
 
 import { SeededRandom } from '@dle/common';
+import { rounds } from '@dle/common/test-support';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { halfSipHash } from '../../src/key-index/half-sip-hash.js';
@@ -37,12 +38,14 @@ class Pair {
 
   set(key: Uint8Array): void {
     const position = this.records.add(key);
-    expect(this.index.set(key, position)).toBe(this.known(key));
+    const replaced = this.index.set(key, position);
+    if (replaced !== this.known(key)) expect(replaced, hex(key)).toBe(this.known(key));
     this.model.set(hex(key), position);
   }
 
   delete(key: Uint8Array): void {
-    expect(this.index.delete(key)).toBe(this.known(key));
+    const deleted = this.index.delete(key);
+    if (deleted !== this.known(key)) expect(deleted, hex(key)).toBe(this.known(key));
     this.model.delete(hex(key));
   }
 
@@ -161,7 +164,7 @@ describe('the key index', () => {
         seen.pages = Math.max(seen.pages, pair.pages);
         pair.checkAll(keys);
       }),
-      { numRuns: 10 },
+      { numRuns: rounds(5) },
     );
     expect(seen.distance).toBe(MAX_DISTANCE);
     expect(seen.pages).toBeGreaterThan(1);

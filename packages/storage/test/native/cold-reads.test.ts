@@ -51,9 +51,9 @@ function segments(end: string = '.segment'): string[] {
 }
 
 function dropCaches(paths: readonly string[] = segments()): void {
-  for (const path of paths) {
-    execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none']);
-  }
+  // A shell starts programs much faster than this large process does.
+  const script = 'for path; do dd "if=$path" iflag=nocache count=0 status=none; done';
+  execFileSync('sh', ['-ec', script, 'sh', ...paths]);
 }
 
 /** Returns how often this thread has waited for the disk in a memory map. */

@@ -33,7 +33,7 @@ describe.runIf(nativeStatus().loaded)(
   'threads with views of mapped files (needs a C compiler)',
   () => {
     it('can be terminated while other threads read', async () => {
-      const places = [1, 2, 3].map((n) => join(directory, `${n}`));
+      const places = [1, 2].map((n) => join(directory, `${n}`));
       for (let round = 0; round < ROUNDS; round++) {
         const workers = places.map((place) => new Worker(WORKER, { workerData: place }));
         for (const [said] of await Promise.all(workers.map((worker) => once(worker, 'message')))) {

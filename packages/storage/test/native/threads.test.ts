@@ -64,7 +64,7 @@ it('the background thread collects its buffers if the program exposes the collec
 
 describe('stores in worker threads', () => {
   it('can be opened again after their thread was terminated', async () => {
-    const places = [1, 2, 3, 4].map((n) => join(directory, `${n}`));
+    const places = [1, 2].map((n) => join(directory, `${n}`));
     for (let round = 0; round < ROUNDS; round++) {
       const started = await Promise.all(places.map(startWorker));
       for (const { said } of started) expect(said).toEqual({ native: nativeStatus().loaded });

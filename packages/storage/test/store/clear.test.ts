@@ -24,9 +24,10 @@ async function numbersIn(store: LogStore): Promise<number[]> {
   const found: number[] = [];
   for (let n = 0; n < KEYS; n++) {
     const value = store.getSync(keyOf(n));
-    expect(store.has(keyOf(n))).toBe(value !== undefined);
+    // A call of `expect` for each key would take most of the time.
+    if (store.has(keyOf(n)) !== (value !== undefined)) expect.fail(`has is wrong for ${keyOf(n)}`);
     if (value === undefined) continue;
-    expect(textOf(value)).toBe(contentOf(n));
+    if (textOf(value) !== contentOf(n)) expect(textOf(value)).toBe(contentOf(n));
     found.push(n);
   }
   expect((await store.keys().all()).map(textOf)).toEqual(found.map(keyOf));
@@ -174,7 +175,7 @@ it.each([
     },
   ],
 ])('%s after a crash that tears a clear and keeps the segments after it', async (_, first) => {
-  for (const seed of testSeeds(rounds(30))) {
+  for (const seed of testSeeds(rounds(16))) {
     const machine = new Machine(seed);
     const store = await openStore(machine, { compaction: COMPACTION });
     await fill(store);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
+import { noise } from '../support/contents.js';
 import { expectReads } from '../support/read-forms.js';
 import { SmallDisk } from '../support/small-disk.js';
 
@@ -29,13 +30,15 @@ afterEach(() => {
 });
 
 const keyOf = (n: number) => Buffer.from(`key ${n}`);
-const contentOf = (n: number) => Buffer.from(`value ${n} `.padEnd(1_500 + (n % 1_500), '.'));
+const repetitive = (n: number) => Buffer.from(`value ${n} `.padEnd(1_500 + (n % 1_500), '.'));
+/** Compression saves a third. With `repetitive` values, the disk would take tens of thousands. */
+const contentOf = (n: number) => Buffer.concat([noise(n, 1_000 + (n % 1_000)), Buffer.alloc(750)]);
 
 /** Writes until the disk is full. Returns the first key that was refused. */
-async function fill(store: LogStore): Promise<number> {
+async function fill(store: LogStore, valueOfKey = contentOf): Promise<number> {
   for (let n = store.stats().keys, isSettled = false; ;) {
     try {
-      await store.put(keyOf(n), contentOf(n));
+      await store.put(keyOf(n), valueOfKey(n));
       n++;
       isSettled = false;
     } catch (thrown) {
@@ -48,9 +51,9 @@ async function fill(store: LogStore): Promise<number> {
   }
 }
 
-async function expectAll(store: LogStore, count: number): Promise<void> {
+async function expectAll(store: LogStore, count: number, valueOfKey = contentOf): Promise<void> {
   expect(store.stats().keys).toBe(count);
-  for (let n = 0; n < count; n++) await expectReads(store, keyOf(n), contentOf(n));
+  for (let n = 0; n < count; n++) await expectReads(store, keyOf(n), valueOfKey(n));
 }
 
 describe.runIf(probe)('a store on a full disk (needs root)', () => {
@@ -154,14 +157,14 @@ describe.runIf(probe)('a store on a full disk (needs root)', () => {
   it('accepts puts again if the disk is full of log segments that compress well', async () => {
     // The puts have outrun compaction. Nothing is deleted, so no record is dead.
     const outrun = await LogStore.open(directory, { ...OPTIONS, compaction: { automatic: false } });
-    const count = await fill(outrun);
+    const count = await fill(outrun, repetitive);
     await outrun.close();
     await using store = await LogStore.open(directory, OPTIONS);
     for (let n = count; n < 2 * count; n++) {
-      const put = () => store.put(keyOf(n), contentOf(n));
+      const put = () => store.put(keyOf(n), repetitive(n));
       await vi.waitFor(put, { timeout: 60_000, interval: 5 });
     }
-    await expectAll(store, 2 * count);
+    await expectAll(store, 2 * count, repetitive);
   });
 
   it.each([8, 100])(

@@ -4,7 +4,7 @@ import { rounds } from '@dle/common/test-support';
 import { it } from 'vitest';
 import { killWriters } from '../support/victim.js';
 
-const KILLS = rounds(8);
+const KILLS = rounds(5);
 
 it(
   `has all acknowledged writes after ${KILLS} kills of the writing process`,

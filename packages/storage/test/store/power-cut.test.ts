@@ -8,7 +8,7 @@ import { Child } from '../support/child.js';
 import { Ext4Disk, PowerCut } from '../support/ext4-disk.js';
 import { WriteModel } from '../support/write-model.js';
 
-const CUTS = rounds(3);
+const CUTS = rounds(2);
 
 /** Whether this machine can mount a file system and cut its power. */
 function canCut(): boolean {

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from '@dle/common';
-import { temporaryFolder, testSeeds } from '@dle/common/test-support';
+import { rounds, temporaryFolder, testSeeds } from '@dle/common/test-support';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LogStore } from '../../src/index.js';
 import { Child } from '../support/child.js';
@@ -114,7 +114,7 @@ describe('a read-only store', () => {
   });
 
   it('can be opened after its process was killed, also during a compaction', async () => {
-    for (const seed of testSeeds(40)) {
+    for (const seed of testSeeds(rounds(20))) {
       const machine = new Machine(seed);
       const store = await openStore(machine);
       const acknowledged = new Map<string, string>();

@@ -14,8 +14,8 @@ describe('a segment', () => {
     const options = { idleFlushMs: 60_000, segmentSize: 16 * MIB };
     let store = await openStore(machine, { ...options, ...QUIET });
     const sizes = async () =>
-      (await machine.segments()).map((path) => machine.vfs.contentOf(path).length).slice(0, -1);
-    const reserved = () => machine.vfs.contentOf(`${DIRECTORY}/reserve`).length;
+      (await machine.segments()).map((path) => machine.vfs.sizeOf(path)).slice(0, -1);
+    const reserved = () => machine.vfs.sizeOf(`${DIRECTORY}/reserve`);
     const value = new Uint8Array(MIB / 2 - 100);
     for (let n = 0; n < 520; n++) await store.put(`key ${n}`, value);
     await store.verify();

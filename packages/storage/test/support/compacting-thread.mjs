@@ -22,7 +22,8 @@ const clock = { ...systemClock, now: () => 0 };
 const compaction = { automatic: false, bytesPerSecond: 0 };
 const store = await LogStore.open(process.argv[2], { compaction }, { clock });
 for (const value of ['old', 'new']) {
-  await Promise.all(Array.from({ length: 50_000 }, (_, n) => store.put(`key ${n}`, value)));
+  const put = (_, n) => ({ type: 'put', key: `key ${n}`, value });
+  await store.batch(Array.from({ length: 50_000 }, put));
 }
 await store.compact();
 console.log(

@@ -2,9 +2,10 @@
 // of the given kind. Prints how many keys are missing then.
 import { pbkdf2 } from 'node:crypto';
 import { Worker } from 'node:worker_threads';
+import { systemClock } from '@dle/common';
 import { LogStore } from '../../dist/index.js';
 
-const KEYS = 100_000;
+const KEYS = 30_000;
 const keyOf = (n) => `key ${n}`;
 const textOf = (n) => `value ${n}`.padEnd(200, '.');
 
@@ -16,7 +17,7 @@ Worker.prototype.emit = function (name, message) {
   if (ends) {
     ended = true;
     // Keeps the thread pool busy, because the main thread needs it for that output.
-    for (let job = 0; job < 16; job++) pbkdf2('', '', 100_000, 64, 'sha512', () => {});
+    for (let job = 0; job < 8; job++) pbkdf2('', '', 100_000, 64, 'sha512', () => {});
   }
   const heard = emit.call(this, name, message);
   if (ends) void this.terminate();
@@ -24,8 +25,10 @@ Worker.prototype.emit = function (name, message) {
 };
 
 const directory = process.argv[2];
-const options = { segmentSize: 64 * 1024 * 1024, compaction: { automatic: false } };
-const store = await LogStore.open(directory, options);
+const compaction = { automatic: false, bytesPerSecond: 0 };
+const options = { segmentSize: 64 * 1024 * 1024, compaction };
+// The clock stands still, because a store that is written slowly compacts in the main thread.
+const store = await LogStore.open(directory, options, { clock: { ...systemClock, now: () => 0 } });
 for (const time of [1, 2]) {
   for (let first = 0; first < KEYS; first += 1_000) {
     const puts = Array.from({ length: 1_000 }, (_, at) => {

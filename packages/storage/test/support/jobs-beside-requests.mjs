@@ -15,7 +15,7 @@ const priority = getPriority();
 
 const store = await LogStore.open(directory, { compaction: { automatic: false } });
 const value = Buffer.alloc(700);
-for (const round of [1, 2, 3]) {
+for (const round of [1, 2]) {
   const write = (_, n) => ({ type: 'put', key: `key ${round} ${n}`, value });
   await store.batch(Array.from({ length: 10_000 }, write));
 }

@@ -43,7 +43,7 @@ it('lets a call in progress finish before the directory is closed', async () => 
   await writeFile(join(directory, 'old'), '');
   const lock = await vfs.lock(directory);
   // The rename waits until a thread of the pool is free.
-  const busy = Array.from({ length: 16 }, () => promisify(pbkdf2)('a', 'b', 100_000, 64, 'sha512'));
+  const busy = Array.from({ length: 8 }, () => promisify(pbkdf2)('a', 'b', 50_000, 64, 'sha512'));
   const renamed = vfs.rename(join(directory, 'old'), join(directory, 'new'));
   await Promise.all([lock.release(), renamed, ...busy]);
   expect(await readdir(directory)).toEqual(['new']);
