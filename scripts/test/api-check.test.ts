@@ -168,7 +168,9 @@ it('the API page has a sentence for each name, hides internals, and reports a na
   expect(undescribed).toEqual(['a Store.close', 'a Options']);
 });
 
-it('the reference leads with the names for applications, and has no internals', { tags: 'release' }, () => {
+it('the reference leads with the names for applications, and has no internals', {
+  tags: 'release',
+}, () => {
   const folder = makeFolder({});
   const script = join(import.meta.dirname, '../api/reference.ts');
   execFileSync(process.execPath, [script, 'packages/storage', folder]);

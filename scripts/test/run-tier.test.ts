@@ -179,7 +179,9 @@ test('a worker that dies is a failure', { tags: 'long' }, async () => {
   expect(failed).toBeGreaterThan(0);
 });
 
-test('the last lines say what was over its budget, which is no failure', async () => {
+test('the last lines say what was over its budget, which is no failure', {
+  tags: 'release',
+}, async () => {
   const tests = { slow: `test('a', () => new Promise((end) => setTimeout(end, 20)));` };
   const within = await run({ tier: 'quick', run: runOf({}) }, tests);
   expect(within.lines.slice(-3)).toEqual([
@@ -199,7 +201,9 @@ test('the last lines say what was over its budget, which is no failure', async (
   expect(over.failed).toBe(0);
 });
 
-test('a test that blocks its worker fails at the timeout of the run, and is named', async () => {
+test('a test that blocks its worker fails at the timeout of the run, and is named', {
+  tags: 'release',
+}, async () => {
   const spins = `test('a', () => { require('fs').writeFileSync('pid', String(process.pid)); for (;;); });`;
   const { lines, failed, root } = await run({ tier: 'quick', timeout: 10 }, { spins });
   expect(lines).toContain('failed: a/spins.test.mjs');

@@ -88,7 +88,7 @@ describe.runIf(existsSync('/proc/self/schedstat'))(
       export { LogStore };
       const { getSync, batch } = LogStore.prototype;
       LogStore.prototype.getSync = function (key) {
-        for (let at = 0; at < 200; at++) getSync.call(this, key);
+        for (let at = 0; at < 1_000; at++) getSync.call(this, key);
         return getSync.call(this, key);
       };
       const [sink, waste] = [openSync('/dev/null', 'w'), Buffer.alloc(2 ** 28)];

@@ -91,17 +91,11 @@ const BUNDLERS: Record<string, (folder: string) => Promise<string>> = {
     });
     return join(folder, 'program.mjs');
   },
-  webpack: (folder) => runWebpack(folder, false),
 };
 
-async function runWebpack(folder: string, minimize: boolean): Promise<string> {
+async function runWebpack(folder: string): Promise<string> {
   const output = { path: folder, filename: 'program.cjs' };
-  const options = {
-    mode: 'production',
-    target: 'node',
-    entry: input,
-    optimization: { minimize },
-  } as const;
+  const options = { mode: 'production', target: 'node', entry: input } as const;
   const stats = await new Promise<webpack.Stats | undefined>((resolve, reject) => {
     webpack({ ...options, output }, (error, result) => (error ? reject(error) : resolve(result)));
   });
@@ -150,7 +144,7 @@ async function expectToWork(name: string, bundle: (folder: string) => Promise<st
 it.each(Object.entries(BUNDLERS))('a bundle of %s works', expectToWork);
 
 it('a bundle that webpack has minified works', { tags: 'release' }, () =>
-  expectToWork('minified', (folder) => runWebpack(folder, true)),
+  expectToWork('minified', runWebpack),
 );
 
 it('the bundle names the file to copy for the native addon', async () => {

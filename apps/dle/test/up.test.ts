@@ -205,38 +205,37 @@ it(
   TIMEOUT_MS,
 );
 
-it(
-  'dle up reports a replaced node, and does not start the new one',
-  { tags: 'release', timeout: TIMEOUT_MS },
-  async () => {
-    const dataDir = makeDataDir();
-    const port = Number(await firstOfFreePorts(4));
-    const at = (offset: number) => `127.0.0.1:${port + offset}`;
-    const up = ['up', '--detach', '--data-dir', dataDir];
-    expect(await dle(...up, '--base-port', String(port))).toMatchObject({ code: 0 });
-    const words = ['--id', '4', '--port', String(port + 3), '--join', '--data-dir', dataDir];
-    const added = start(SERVER, ...words);
-    onTestFinished(() => void added.kill());
-    const ended = result(added);
-    // The leader waits only two seconds for a new node.
-    await using newcomer = new Client(at(3));
-    await newcomer.status(at(3), { timeoutMs: TIMEOUT_MS });
-    const replaced = await untilKnown('member', 'replace', '2', `4@${at(3)}`, '--endpoints', at(0));
-    expect(replaced.code, replaced.error).toBe(0);
-    // The old node may not know that it was replaced. It is not started beside the others.
-    const old = (await runningNodes(dataDir)).find(({ name }) => name === 'node 2')!;
-    await end(old, 'SIGKILL');
-    expect((await dle(...up)).out).toContain(`  node 2  ${at(1)}  removed from the cluster\n`);
-    expect((await runningNodes(dataDir)).map(({ name }) => name)).not.toContain('node 2');
-    added.kill('SIGTERM');
-    await ended;
-    await dle('up', '--stop', '--data-dir', dataDir);
+it('dle up reports a replaced node, and does not start the new one', {
+  tags: 'release',
+  timeout: TIMEOUT_MS,
+}, async () => {
+  const dataDir = makeDataDir();
+  const port = Number(await firstOfFreePorts(4));
+  const at = (offset: number) => `127.0.0.1:${port + offset}`;
+  const up = ['up', '--detach', '--data-dir', dataDir];
+  expect(await dle(...up, '--base-port', String(port))).toMatchObject({ code: 0 });
+  const words = ['--id', '4', '--port', String(port + 3), '--join', '--data-dir', dataDir];
+  const added = start(SERVER, ...words);
+  onTestFinished(() => void added.kill());
+  const ended = result(added);
+  // The leader waits only two seconds for a new node.
+  await using newcomer = new Client(at(3));
+  await newcomer.status(at(3), { timeoutMs: TIMEOUT_MS });
+  const replaced = await untilKnown('member', 'replace', '2', `4@${at(3)}`, '--endpoints', at(0));
+  expect(replaced.code, replaced.error).toBe(0);
+  // The old node may not know that it was replaced. It is not started beside the others.
+  const old = (await runningNodes(dataDir)).find(({ name }) => name === 'node 2')!;
+  await end(old, 'SIGKILL');
+  expect((await dle(...up)).out).toContain(`  node 2  ${at(1)}  removed from the cluster\n`);
+  expect((await runningNodes(dataDir)).map(({ name }) => name)).not.toContain('node 2');
+  added.kill('SIGTERM');
+  await ended;
+  await dle('up', '--stop', '--data-dir', dataDir);
 
-    const { out } = await dle(...up);
-    expect(out).toContain(`  node 2  ${at(1)}  removed from the cluster\n`);
-    expect(out).toContain(`  node 4  ${at(3)}  added later: start it with dle-server\n`);
-  },
-);
+  const { out } = await dle(...up);
+  expect(out).toContain(`  node 2  ${at(1)}  removed from the cluster\n`);
+  expect(out).toContain(`  node 4  ${at(3)}  added later: start it with dle-server\n`);
+});
 
 /** Starts one node, and returns when `dle up` waits for Ctrl-C. */
 async function startInForeground(dataDir: string) {
@@ -402,34 +401,33 @@ it(
   TIMEOUT_MS,
 );
 
-it(
-  'dle up starts a node and a cluster that have tokens, with and without one',
-  { tags: 'release', timeout: TIMEOUT_MS },
-  async () => {
-    const dataDir = makeDataDir();
-    const port = await firstOfFreePorts(3);
-    const up = ['up', '--detach', '--data-dir', dataDir];
-    const at = ['--endpoints', `127.0.0.1:${port}`];
-    await dle(...up, '--base-port', port);
-    const file = join(dataDir, 'admin.token');
-    writeFileSync(file, (await dle('token', 'create', '--role', 'admin', ...at)).out);
-    const token = ['--token-file', file];
-    for (const [given, state] of [
-      [[], /ready$/m],
-      [token, /leader$/m],
-    ] as const) {
-      await end((await runningNodes(dataDir))[1]!, 'SIGKILL');
-      expect(await dle(...up, ...given)).toMatchObject({
-        code: 0,
-        out: expect.stringMatching(state),
-      });
-      expect(await runningNodes(dataDir)).toHaveLength(3);
-    }
-    await dle('up', '--stop', '--data-dir', dataDir);
-    expect(await dle(...up)).toMatchObject({ code: 0, out: expect.stringContaining('Look at it') });
-    expect(await untilKnown('put', 'k', 'v', ...at, ...token)).toMatchObject({ code: 0 });
-  },
-);
+it('dle up starts a node and a cluster that have tokens, with and without one', {
+  tags: 'release',
+  timeout: TIMEOUT_MS,
+}, async () => {
+  const dataDir = makeDataDir();
+  const port = await firstOfFreePorts(3);
+  const up = ['up', '--detach', '--data-dir', dataDir];
+  const at = ['--endpoints', `127.0.0.1:${port}`];
+  await dle(...up, '--base-port', port);
+  const file = join(dataDir, 'admin.token');
+  writeFileSync(file, (await dle('token', 'create', '--role', 'admin', ...at)).out);
+  const token = ['--token-file', file];
+  for (const [given, state] of [
+    [[], /ready$/m],
+    [token, /leader$/m],
+  ] as const) {
+    await end((await runningNodes(dataDir))[1]!, 'SIGKILL');
+    expect(await dle(...up, ...given)).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(state),
+    });
+    expect(await runningNodes(dataDir)).toHaveLength(3);
+  }
+  await dle('up', '--stop', '--data-dir', dataDir);
+  expect(await dle(...up)).toMatchObject({ code: 0, out: expect.stringContaining('Look at it') });
+  expect(await untilKnown('put', 'k', 'v', ...at, ...token)).toMatchObject({ code: 0 });
+});
 
 it('lastLine skips empty lines and the version of Node', () => {
   expect(lastLine('first\nlast\n\n')).toBe('last');

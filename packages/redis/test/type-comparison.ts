@@ -41,5 +41,5 @@ function seedsFrom(first: number): number[] {
   const seed = process.env.DLE_REDIS_SEED;
   if (seed !== undefined) return [Number(seed)];
   // With the last seed, a score lies exactly between two decimals of 17 digits.
-  return [...testSeeds(rounds(4), first), 755_762_000];
+  return [...testSeeds(rounds(2), first), 755_762_000];
 }

@@ -14,7 +14,7 @@ async function sim(...args: string[]): Promise<string[]> {
 }
 
 it('prints the same hash for the same seed', async () => {
-  const words = ['--seed', '4711', '--events', '300'];
+  const words = ['--seed', '5', '--events', '300'];
   const [once, again] = await Promise.all([sim(...words), sim(...words)]);
   expect(once.at(-1)).toMatch(/^history [0-9a-f]{8}$/);
   expect(again.at(-1)).toBe(once.at(-1));

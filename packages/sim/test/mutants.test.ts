@@ -32,7 +32,11 @@ describe('mutants', () => {
   it('all apply to the current sources', () => {
     const options = { cwd: join(FOLDER, '../../..'), encoding: 'utf8' } as const;
     for (const file of PATCHES) {
-      const { status, stderr } = spawnSync('git', ['apply', '--check', join(FOLDER, file)], options);
+      const { status, stderr } = spawnSync(
+        'git',
+        ['apply', '--check', join(FOLDER, file)],
+        options,
+      );
       expect(status, `${file}: ${stderr}`).toBe(0);
     }
   });

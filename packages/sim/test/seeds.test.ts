@@ -17,18 +17,19 @@ const reach = new Reach(files);
 
 /** The limit for further seeds in search of one fault. */
 const MAX_FURTHER_SEEDS = 60;
+const SHORT_SEEDS = 10;
 
 /**
- * Yields further seeds for `event`. For a fault, these are short runs whose plans have it. Whether a
- * run completes it changes with each change of the product, so a fixed seed would not do.
+ * Yields further seeds whose plans have `event`, if it is a fault, and those of short runs first.
+ * Whether a run completes it changes with each change of the product, so a fixed seed would not do.
  */
-function seedsWith(event: SimEvent): IteratorObject<number> {
+function* seedsWith(event: SimEvent): Generator<number> {
   const where = event.startsWith('fault: ') ? [event.replace('fault: ', 'faults=')] : [];
-  const needsRedis = event.startsWith('redis: ') || event === 'fault: longStep';
-  const filter = { where: needsRedis ? [...where, 'redis'] : where, short: where.length > 0 };
-  return matchingSeeds(1, { ...filter, redis: false })
-    .filter((seed) => !passed.has(seed))
-    .take(MAX_FURTHER_SEEDS);
+  const seeds = (short: boolean) =>
+    matchingSeeds(1, { where, short, redis: false }).filter((seed) => !passed.has(seed));
+  // Short runs have no Redis clients, and so no long steps.
+  if (where.length > 0 && event !== 'fault: longStep') yield* seeds(true).take(SHORT_SEEDS);
+  yield* seeds(false).take(MAX_FURTHER_SEEDS);
 }
 
 /** Whether any selection of so few seeds should meet the event. */
@@ -85,7 +86,8 @@ async function expectToPass(seed: number, options: SimulationOptions = {}): Prom
 
 describe('a simulated cluster', () => {
   it('violates no invariant under faults, and settles without them', AN_HOUR, async () => {
-    for (const seed of testSeeds(rounds(6))) await expectToPass(seed);
+    // simulation.test.ts has the seeds 3 and 6.
+    for (const seed of testSeeds(rounds(5), 8)) await expectToPass(seed);
   });
 
   it.each([

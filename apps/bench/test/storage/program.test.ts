@@ -10,7 +10,16 @@ const APART = ['backend', 'second-process', 'tables'];
 
 it('bench storage measures the stores, and removes its files', async () => {
   const workloads = WORKLOAD_NAMES.filter((name) => !APART.includes(name));
-  const words = ['--only', workloads.join(), '--keys', '2000', '--rounds', '1', '--json', 'out.json'];
+  const words = [
+    '--only',
+    workloads.join(),
+    '--keys',
+    '2000',
+    '--rounds',
+    '1',
+    '--json',
+    'out.json',
+  ];
   const { exitCode, stdout, stderr } = await finish(start('storage', ...words));
   expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: '' });
   const { machine, figures, targets } = json();

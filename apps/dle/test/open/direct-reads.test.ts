@@ -93,9 +93,13 @@ it('the files give the answers of the node, without a key index and with one', a
   expect(node.internals.handled - before).toBeLessThan(5);
 }, 60_000);
 
-it.each(['auto', '0'])(
-  'two processes that signal each other never read an old value, through compactions (DLE_NATIVE=%s)',
-  async (mode) => {
+for (const [mode, tags] of [
+  ['auto', 'long'],
+  ['0', 'release'],
+] as const) {
+  it(`two processes that signal each other never read an old value, through compactions (DLE_NATIVE=${mode})`, {
+    tags,
+  }, async () => {
     const directory = newDirectory();
     const ask = (await Program.start(directory, OBEY, { DLE_NATIVE: mode })).asker();
     const reader = await Program.start(directory, OBEY, { DLE_NATIVE: mode });
@@ -117,9 +121,8 @@ it.each(['auto', '0'])(
     }
     // The reader is idle now.
     await vi.waitFor(() => expect(removedFiles(reader.child.pid!, directory)).toEqual([]), 10_000);
-  },
-  120_000,
-);
+  });
+}
 
 it('reads go on while the holder is stopped, and only a key at its deadline waits', async () => {
   const directory = newDirectory();

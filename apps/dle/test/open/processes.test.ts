@@ -215,7 +215,9 @@ it('while the holder is stopped, calls say who holds the directory, and no lock 
   await holder.says('lost: false');
 });
 
-it('a lock outlasts a holder that is stopped for five times its time to live', { tags: 'release' }, async () => {
+it('a lock outlasts a holder that is stopped for five times its time to live', {
+  tags: 'release',
+}, async () => {
   const directory = newDirectory();
   const holder = await Program.start(directory);
   const db = await opened(directory);

@@ -62,9 +62,10 @@ const OF_CLIENT: Record<string, Call<Client>> = {
   },
 };
 
-const IN_CI: Record<string, string> = {
-  'a GET behind a write': 'follower',
-  'a get from the disk': 'leader',
+/** The tags of the tests that do not depend on the rotation. */
+const FIXED: Record<string, string> = {
+  'by a GET behind a write, at a follower': 'long',
+  'by a get from the disk, at a leader': 'release',
 };
 
 function redisAt({ cluster }: SmallNodes, id: number): Redis {
@@ -125,8 +126,8 @@ describe(`nodes in 256 MiB serve ${CLIENTS} clients that each get 7 MB`, () => {
     // A release run has a kind of call at one of the two roles.
     const drawn = dice.pick(['leader', 'follower']);
     for (const role of ['leader', 'follower'] as const) {
-      const tier = IN_CI[name] === role ? 'long' : role === drawn ? inTurn(at) : 'soak';
-      it(`by ${name}, at a ${role}`, { tags: tier }, (test) =>
+      const title = `by ${name}, at a ${role}`;
+      it(title, { tags: FIXED[title] ?? (role === drawn ? inTurn(at) : 'soak') }, (test) =>
         run(test, async (nodes) => {
           const id = await nodes.idOf(role);
           const connect = async (): Promise<() => Promise<unknown>> => {

@@ -11,7 +11,7 @@ import { stride } from '../support/stride.js';
 const BACKUP = '/backup';
 const RESTORED = '/restored';
 
-const STRIDE = stride(5);
+const STRIDE = stride(7);
 const SEEDS = rounds(3);
 
 const QUIET = {

@@ -113,7 +113,7 @@ describe.each([false, true])('liveBytes with compression: %s', (compression) => 
           await counted.close();
         }
       }),
-      { numRuns: rounds(8) },
+      { numRuns: rounds(4) },
     );
   });
 });

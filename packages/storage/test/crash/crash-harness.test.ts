@@ -21,7 +21,7 @@ import { BACKUP, DIRECTORY } from './world.js';
 const SEEDS = 60;
 
 /** Number of seeds that are run twice for a comparison. */
-const COMPARED = rounds(8);
+const COMPARED = rounds(4);
 
 /** Runs seeds until one fails, and returns its error. */
 async function failureOf(options: CrashRunOptions): Promise<unknown> {

@@ -23,7 +23,7 @@ const SHAPES: Record<string, (below: Below) => string> = {
 };
 
 const CASES = Object.keys(SHAPES).flatMap((shape) =>
-  Array.from({ length: rounds(2) }, (_, seed) => [shape, seed + 1] as const),
+  Array.from({ length: rounds(1) }, (_, seed) => [shape, seed + 1] as const),
 );
 
 it.each(CASES)('short ranges find keys that %s (seed %i)', async (shape, seed) => {

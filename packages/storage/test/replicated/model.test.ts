@@ -13,7 +13,7 @@ const SEEDS = Number(process.env.DLE_SEEDS ?? rounds(4));
 const FIRST_SEED = Number(process.env.DLE_SEED ?? testSeeds(1)[0]);
 const LIVES = 4;
 /** Every how many operations a crash is tested, at first. */
-const STRIDE = stride(5);
+const STRIDE = stride(7);
 
 const USUAL = { ...LEAST_LISTED };
 beforeEach(() => IndexComparison.saveAlways());

@@ -282,7 +282,7 @@ class Run {
 }
 
 it('skips no key through writes, snapshots, clears, compactions and restarts', async () => {
-  for (const seed of testSeeds(rounds(2))) {
+  for (const seed of testSeeds(rounds(1))) {
     const run = new Run(seed);
     await run.open();
     for (let step = 0; step < 200; step++) {

@@ -86,7 +86,9 @@ it('values around 8 and 16 MiB work beside small ones', async () => {
   expect(desk.store.stats().compaction.jobs).toBe(jobs);
 });
 
-it('a value of 128 MiB is read back from the log and from a table', async () => {
+it('a value of 128 MiB is read back from the log and from a table', {
+  tags: 'release',
+}, async () => {
   const value = Buffer.alloc(128 * MIB, 'a long value');
   await (await desk.open(OPTIONS)).put('large', value);
   expect(value.equals((await desk.open(OPTIONS)).getSync('large')!)).toBe(true);

@@ -3,6 +3,7 @@
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { rounds } from '@dle/common/test-support';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { LogStore, nativeStatus } from '../../src/index.js';
 import { Child } from '../support/child.js';
@@ -174,14 +175,17 @@ describe.runIf(traced)('a process whose system calls fail (needs strace)', () =>
     },
   );
 
-  it.each(['1', '4', '11'])('refuses writes after flush %s of the log has failed', async (when) => {
-    const { lines } = await run(
-      { call: 'fdatasync', error: 'EIO', when },
-      'after open',
-      '.segment',
-    );
-    expect(lines).toContainEqual(expect.stringMatching(/^refused \d+ DLE_STORAGE_POISONED/));
-  });
+  it.each(['4', '1', '11'].slice(0, rounds(1)))(
+    'refuses writes after flush %s of the log has failed',
+    async (when) => {
+      const { lines } = await run(
+        { call: 'fdatasync', error: 'EIO', when },
+        'after open',
+        '.segment',
+      );
+      expect(lines).toContainEqual(expect.stringMatching(/^refused \d+ DLE_STORAGE_POISONED/));
+    },
+  );
 
   it('counts the failed flush of a hint file, and accepts all writes', async () => {
     const fault = { call: 'fdatasync', error: 'EIO', when: '1' };

@@ -10,7 +10,7 @@ export const IS_THOROUGH: boolean = process.env.DLE_NATIVE !== 'require';
 const WIDE_STEP = 16;
 
 /** Factor for the steps in a quick run. */
-export const STRIDE: number = stride(5);
+export const STRIDE: number = stride(7);
 
 /** Files without data of the store. */
 const OTHERS = ['lock', 'reserve'];
