@@ -32,7 +32,7 @@ function clientsOf(cluster: VirtualCluster): Client[] {
 
 // A stale read succeeds at a node that applies nothing, so these faults are the worst for it.
 describe.each([
-  ['follower', ['a slow disk', 'a slow network']],
+  ['follower', ['a slow disk', 'a slow network', 'a partition']],
   ['stale', ['a slow disk', 'a disk that hangs', 'a partition']],
 ] as const)('reads of level %s', (level, faults) => {
   it.each(faults)('leave a node with %s', async (fault) => {

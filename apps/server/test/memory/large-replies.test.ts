@@ -8,7 +8,7 @@ import { testSeeds } from '@dle/common/test-support';
 import { Dice } from '@dle/common/testing';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { inTurn, LONG_WAIT_MS, onSmallNodes, type SmallNodes } from './small-nodes.js';
+import { LONG_WAIT_MS, onSmallNodes, type SmallNodes } from './small-nodes.js';
 
 /* Small requests whose replies or entries are large. All replies together would kill a node. */
 
@@ -65,7 +65,6 @@ const OF_CLIENT: Record<string, Call<Client>> = {
 /** The tags of the tests that do not depend on the rotation. */
 const FIXED: Record<string, string> = {
   'by a GET behind a write, at a follower': 'long',
-  'by a get from the disk, at a leader': 'release',
 };
 
 function redisAt({ cluster }: SmallNodes, id: number): Redis {
@@ -122,12 +121,12 @@ async function crowd(
 describe(`nodes in 256 MiB serve ${CLIENTS} clients that each get 7 MB`, () => {
   const run = onSmallNodes({ mib: 256, hasTls: false, fill });
   const dice = new Dice(testSeeds(1)[0]!, 1);
-  for (const [at, name] of Object.keys({ ...OF_REDIS, ...OF_CLIENT }).entries()) {
-    // A release run has a kind of call at one of the two roles.
+  for (const name of Object.keys({ ...OF_REDIS, ...OF_CLIENT })) {
+    // A release run has each kind of call at one of the two roles.
     const drawn = dice.pick(['leader', 'follower']);
     for (const role of ['leader', 'follower'] as const) {
       const title = `by ${name}, at a ${role}`;
-      it(title, { tags: FIXED[title] ?? (role === drawn ? inTurn(at) : 'soak') }, (test) =>
+      it(title, { tags: FIXED[title] ?? (role === drawn ? 'release' : 'soak') }, (test) =>
         run(test, async (nodes) => {
           const id = await nodes.idOf(role);
           const connect = async (): Promise<() => Promise<unknown>> => {

@@ -8,7 +8,6 @@ import {
   numbers,
   smallCluster,
 } from './small-cluster.js';
-import { inTurn } from './small-nodes.js';
 
 it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time', async (test) => {
   const { cluster } = await smallCluster(test);
@@ -23,8 +22,8 @@ it('nodes in 256 MiB serve 20 clients that send long pipelines at the same time'
 
 for (const [name, role, tags] of [
   ['put', 'leader', 'soak'],
-  ['del', 'leader', inTurn(0)],
-  ['put', 'follower', inTurn(1)],
+  ['del', 'leader', 'release'],
+  ['put', 'follower', 'release'],
   ['del', 'follower', 'soak'],
 ] as const) {
   it(`nodes in 256 MiB serve 50 clients that each call ${name} for 4,000 sessions at once, at a ${role}`, {

@@ -1,7 +1,6 @@
 import { mkdtempSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { rounds } from '@dle/common/test-support';
 import { afterAll, expect, type TestContext, vi } from 'vitest';
 import { Certificates, ProcessCluster } from '../../src/testing/index.js';
 import { STEADY_ELECTION_MS } from '../support/eventually.js';
@@ -9,15 +8,6 @@ import { createCgroup, NO_CGROUP } from './cgroups.js';
 
 /** A small write may take this long on a machine that the load and other tests keep busy. */
 export const LONG_WAIT_MS = 90_000;
-
-/**
- * Returns the tag of the variant `at` of a load that takes long. A release run has every other
- * variant, by its rotation. With more effort, as each night, it has all.
- */
-export function inTurn(at: number): 'release' | 'soak' {
-  const rotation = Number(process.env.DLE_TEST_ROTATION ?? 0);
-  return rounds(1) > 1 || (at + rotation) % 2 === 0 ? 'release' : 'soak';
-}
 
 export interface SmallNodesOptions {
   readonly mib: number;

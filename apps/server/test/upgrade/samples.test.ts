@@ -47,19 +47,12 @@ onVirtualTime();
 const RELEASES = readdirSync(SAMPLES);
 const backupOf = (release: string): string => join(SAMPLES, release, 'sample.backup.gz');
 const WITH_BACKUP = RELEASES.filter((release) => existsSync(backupOf(release)));
-/**
- * Six samples are large, and have nearly the same contents. CI reads the oldest cluster and one
- * from the middle, and both forms of the previous release.
- */
-const SIMILAR_CLUSTERS = ['c970f60', 'c86c1dd', '93060cf'];
+/** Large backups whose contents CI reads in their clusters, and in the backups of later releases. */
 const SIMILAR_BACKUPS = ['2027ef1', 'c970f60', 'cbb4cdc', 'c86c1dd', '93060cf'];
 
-for (const release of RELEASES) {
-  const tags = SIMILAR_CLUSTERS.includes(release) ? ['release'] : [];
-  it(`each node serves the stored sample of ${release}`, { tags }, async () => {
-    await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
-  });
-}
+it.each(RELEASES)('each node serves the stored sample of %s', async (release) => {
+  await expectSample(await startFrom(join(SAMPLES, release, 'cluster.tar.gz')), release);
+});
 
 for (const release of WITH_BACKUP) {
   const tags = SIMILAR_BACKUPS.includes(release) ? ['release'] : [];
