@@ -98,6 +98,12 @@ const ROWS: Record<string, () => Promise<void>> = {
     const { stdout } = await promisify(execFile)(process.execPath, words, { cwd: folder });
     expect([stdout, `${await db.get('a')}`]).toEqual(['DLE_LOCKED\n', 'other']);
   },
+  'indexes, and transactions that read': async () => {
+    expect(['table', 'transact'].filter((name) => name in store)).toEqual([]);
+    const copies = await db.table('copies', { key: ['id'], indexes: { text: ['text'] } });
+    await db.transact(async (tx) => tx.put(copies, { id: 1, text: `${await tx.get('a')}` }));
+    expect(await copies.by.text.get(`${await db.get('a')}`)).toMatchObject({ id: 1 });
+  },
   'expiry, watches, locks, queues': async () => {
     expect(await outcome(() => store.put('a', '2', { ttlMs: 1 } as never))).toBe(INVALID);
     expect(['watch', 'lock', 'queue'].filter((name) => name in store)).toEqual([]);

@@ -90,7 +90,7 @@ it('SWAPDB moves pages and expiry, wakes waiters, and leaves the queues of dle',
   expect(await redis.keys('*')).toEqual(['both', 'queue/mail/paused']);
 
   await other.set('queue/mail/paused', 'mine');
-  await expect(redis.swapdb(1, 0)).rejects.toThrow('a key of a queue');
+  await expect(redis.swapdb(1, 0)).rejects.toThrow('a key of a table, queue or machine');
   expect(await redis.hgetall('both')).toEqual({ field: 'value' });
 });
 
