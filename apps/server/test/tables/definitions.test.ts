@@ -88,6 +88,23 @@ it('a new index has the older records under the default that their reads show', 
   expect(await counts()).toEqual([RECORDS - 1, RECORDS - 1]);
 });
 
+it('a build stores defaults although an older program keeps updating some records', async () => {
+  const { cluster, issues } = await startFilled();
+  let isBuilt = false;
+  const write = async (_: unknown, id: number): Promise<void> => {
+    for (let turn = 0; !isBuilt; turn++) {
+      await issues.update(['a', id], (one) => ({ ...one, at: new Date(turn) }));
+    }
+  };
+  const writing = Promise.all(Array.from({ length: 4 }, write));
+  const indexes = { rank: ['rank'] } as const;
+  const ranked = await cluster.newClient().table('issues', { ...RANKED, indexes });
+  await ranked.ready().finally(() => (isBuilt = true));
+  await writing;
+  expect(await ranked.by.rank.count([3])).toBe(RECORDS);
+  expect(await ranked.verify('status')).toMatchObject(WHOLE);
+});
+
 it('a new unique index stores a generated default once, and names a record with a taken one', async () => {
   const { cluster, issues } = await start();
   const db = cluster.newClient({ logger: silentLogger });
