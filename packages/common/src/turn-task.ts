@@ -5,7 +5,8 @@ interface Agenda {
   waiting: TurnTask[];
   /** The number of turns that have ended. */
   turns: number;
-  readonly defer: () => void;
+  readonly clock: Clock;
+  readonly end: () => void;
 }
 
 const agendas = new WeakMap<Clock, Agenda>();
@@ -33,13 +34,14 @@ export class TurnTask {
   schedule(): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    if (this.#agenda.waiting.push(this) === 1) this.#agenda.defer();
+    const { waiting, clock, end } = this.#agenda;
+    if (waiting.push(this) === 1) clock.defer(end);
   }
 
   static #agendaOf(clock: Clock): Agenda {
     if (!agendas.has(clock)) {
       const end = (): void => TurnTask.#endTurn(agenda);
-      const agenda: Agenda = { waiting: [], turns: 0, defer: () => clock.defer(end) };
+      const agenda: Agenda = { waiting: [], turns: 0, clock, end };
       agendas.set(clock, agenda);
     }
     return agendas.get(clock)!;
@@ -64,7 +66,7 @@ export class TurnTask {
       while (at < waiting.length) later.push(waiting[at++]!);
       agenda.waiting = later;
       agenda.turns++;
-      if (later.length > 0) agenda.defer();
+      if (later.length > 0) agenda.clock.defer(agenda.end);
     }
   }
 }

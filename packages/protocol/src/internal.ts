@@ -6,7 +6,7 @@ export { type CountPage, countRequest, countResult, parseCountPage } from './cou
 export { keepCursorRequest } from './dumps.js';
 export { UNKNOWN_FIELD } from './field-reader.js';
 export { LOCKS_PER_PAGE } from './held-locks.js';
-export { writeUint32 } from './integers.js';
+export { writeNumber, writeUint32 } from './integers.js';
 export { notAValue, withLabel } from './labels.js';
 export {
   FIRST_CLUSTER_VERSION,

@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import { badRequest } from './field-reader.js';
-import { readUint32, writeUint32 } from './integers.js';
+import { readNumber, writeNumber } from './integers.js';
 
 /*
  * An order mark, as described in FORMAT.md ("Order marks").
@@ -11,7 +11,6 @@ import { readUint32, writeUint32 } from './integers.js';
 export const ORDER_MARK_BYTES = 25;
 const FLAG_FIRST = 1;
 const FLAG_KEEPS_OUTCOMES = 2;
-const TWO_32 = 0x1_0000_0000;
 
 /** The place of one attempt of a write among those of its client. */
 export interface OrderMark {
@@ -57,10 +56,14 @@ export function writeOrderMark(bytes: Uint8Array, at: number, mark: OrderMark): 
 export function readOrderMark(bytes: Uint8Array, at: number): OrderMark {
   const flags = bytes[at + 24];
   if (flags === undefined || flags > (FLAG_FIRST | FLAG_KEEPS_OUTCOMES)) throw invalidMark();
+  const writer = readNumber(bytes, at);
+  const era = readNumber(bytes, at + 8);
+  const sequence = readNumber(bytes, at + 16);
+  if (!Number.isSafeInteger(Math.max(writer, era, sequence))) throw invalidMark();
   return {
-    writer: readNumber(bytes, at),
-    era: readNumber(bytes, at + 8),
-    sequence: readNumber(bytes, at + 16),
+    writer,
+    era,
+    sequence,
     isFirst: (flags & FLAG_FIRST) !== 0,
     keepsOutcomes: (flags & FLAG_KEEPS_OUTCOMES) !== 0,
   };
@@ -76,17 +79,6 @@ export function outOfOrder({ era, sequence }: OrderState): DleError {
 export function orderStateIn({ details }: DleError): OrderState | undefined {
   const { era, sequence } = details ?? {};
   return typeof era === 'number' && typeof sequence === 'number' ? { era, sequence } : undefined;
-}
-
-function writeNumber(bytes: Uint8Array, at: number, value: number): void {
-  writeUint32(bytes, at, value);
-  writeUint32(bytes, at + 4, value / TWO_32);
-}
-
-function readNumber(bytes: Uint8Array, at: number): number {
-  const value = readUint32(bytes, at + 4) * TWO_32 + readUint32(bytes, at);
-  if (!Number.isSafeInteger(value)) throw invalidMark();
-  return value;
 }
 
 function invalidMark(): DleError {

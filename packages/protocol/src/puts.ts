@@ -1,5 +1,5 @@
 import { crc32Between } from '@dle/common/internal';
-import { ByteReader } from './byte-reader.js';
+
 import { badRequest } from './field-reader.js';
 import { readUint32, writeUint32 } from './integers.js';
 import { TOKEN_HASH_BYTES } from './limits.js';
@@ -16,8 +16,8 @@ import {
   CALL_BYTES,
   encodeCall,
   type Repeatable,
-  readWriteCall,
   type SessionCall,
+  writeCallAt,
 } from './session-calls.js';
 
 /*
@@ -212,7 +212,7 @@ export function parsePuts(raw: Uint8Array): ParsedPuts {
   const orderAt = callerAt + (hasCaller ? TOKEN_HASH_BYTES : 0);
   const head = orderAt + (hasOrder ? ORDER_MARK_BYTES : 0);
   if (raw.length < head) throw badRequest('a put is truncated');
-  const call = hasCall ? readWriteCall(new ByteReader(raw, badRequest, HEAD_BYTES)) : undefined;
+  const call = hasCall ? writeCallAt(raw, HEAD_BYTES, badRequest) : undefined;
   const caller = hasCaller ? raw.subarray(callerAt, orderAt) : undefined;
   const order = hasOrder ? readOrderMark(raw, orderAt) : undefined;
   const bytes = new Uint8Array(raw.buffer, raw.byteOffset + head, raw.length - head);

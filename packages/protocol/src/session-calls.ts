@@ -1,5 +1,6 @@
 import type { ByteReader } from './byte-reader.js';
-import { writeUint32 } from './integers.js';
+import type { InvalidMessage } from './field-reader.js';
+import { readNumber, readUint32, writeNumber, writeUint32 } from './integers.js';
 import { MAX_SESSION_TTL_MS, MAX_SLOTS, MAX_WRITE_SLOTS, SESSION_ID_BYTES } from './limits.js';
 
 /*
@@ -76,24 +77,30 @@ export function encodeCall(
   bytes.set(call.session, at);
   bytes[at + 12] = call.slot;
   bytes[at + 13] = call.slot >>> 8;
-  writeUint32(bytes, at + 14, call.sequence);
-  writeUint32(bytes, at + 18, call.sequence / 2 ** 32);
+  writeNumber(bytes, at + 14, call.sequence);
   writeUint32(bytes, at + 22, call.random);
   return bytes;
 }
 
-export function readCall(reader: ByteReader): SessionCall {
-  const session = reader.bytes(SESSION_ID_BYTES);
-  const slot = reader.uint16();
+/** Reads the call at `at`. `bytes` must have `CALL_BYTES` from there on. */
+export function callAt(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
+  const session = new Uint8Array(bytes.buffer, bytes.byteOffset + at, SESSION_ID_BYTES);
+  const slot = bytes[at + 12]! | (bytes[at + 13]! << 8);
   if (slot >= (isWriteSession(session) ? MAX_WRITE_SLOTS : MAX_SLOTS)) {
-    throw reader.invalid(`a session has no slot ${slot}`);
+    throw invalid(`a session has no slot ${slot}`);
   }
-  return { session, slot, sequence: reader.uint64(), random: reader.uint32() };
+  const sequence = readNumber(bytes, at + 14);
+  if (!Number.isSafeInteger(sequence)) throw invalid('a number is above 2^53 - 1');
+  return { session, slot, sequence, random: readUint32(bytes, at + 22) };
+}
+
+export function readCall(reader: ByteReader): SessionCall {
+  return callAt(reader.bytes(CALL_BYTES), 0, reader.invalid);
 }
 
 /** Reads the call of a plain put or delete, whose slots no limit counts. */
-export function readWriteCall(reader: ByteReader): SessionCall {
-  const call = readCall(reader);
-  if (!isWriteSession(call.session)) throw reader.invalid('the call needs a write session');
+export function writeCallAt(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
+  const call = callAt(bytes, at, invalid);
+  if (!isWriteSession(call.session)) throw invalid('the call needs a write session');
   return call;
 }

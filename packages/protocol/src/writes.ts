@@ -1,7 +1,7 @@
 import { crc32 } from '@dle/common';
 import { EMPTY_CONTROL } from '@dle/net/internal';
 import { badAnswer, FieldReader } from './field-reader.js';
-import { readUint32, writeUint32 } from './integers.js';
+import { readNumber, readUint32, writeNumber, writeUint32 } from './integers.js';
 import { type Envelope, type Forwardable, type LeaderHint, readHint } from './message.js';
 import type { Ordered } from './order.js';
 import { checkKeyLength } from './payload.js';
@@ -11,7 +11,6 @@ import { encodeCall, type Repeatable } from './session-calls.js';
 const INDEX_BYTES = 8;
 /** A `PutRun`: its index, and its place as u32. */
 const RUN_BYTES = 12;
-const TWO_32 = 0x1_0000_0000;
 
 export interface PutRequest extends Forwardable, Ordered, Repeatable {
   readonly op: 'put';
@@ -91,7 +90,8 @@ export function delResult(result: DelResult): Envelope {
 
 /** @throws DleError `DLE_FORMAT` */
 export function parsePutResult(control: unknown, raw: Uint8Array): PutResult {
-  const leader = readHint(new FieldReader(control, badAnswer));
+  const leader =
+    control === EMPTY_CONTROL ? undefined : readHint(new FieldReader(control, badAnswer));
   const result = readPutIndexes(raw);
   return leader === undefined ? result : { ...result, leader };
 }
@@ -114,9 +114,9 @@ export function indexOfPut({ index, resumed }: PutResult, place: number): number
 export function encodePutIndexes({ index, resumed }: PutResult): Uint8Array {
   // V8 stores an array this short inside its object. A longer one needs a slower allocation.
   const bytes = new Uint8Array(INDEX_BYTES + RUN_BYTES * (resumed?.length ?? 0));
-  writeIndex(bytes, 0, index);
+  writeNumber(bytes, 0, index);
   for (let at = INDEX_BYTES, next = 0; at < bytes.length; at += RUN_BYTES, next++) {
-    writeIndex(bytes, at, resumed![next]!.index);
+    writeNumber(bytes, at, resumed![next]!.index);
     writeUint32(bytes, at + INDEX_BYTES, resumed![next]!.place);
   }
   return bytes;
@@ -134,13 +134,8 @@ export function readPutIndexes(raw: Uint8Array): PutResult {
   return { index, resumed };
 }
 
-function writeIndex(bytes: Uint8Array, at: number, index: number): void {
-  writeUint32(bytes, at, index);
-  writeUint32(bytes, at + 4, Math.floor(index / TWO_32));
-}
-
 function readIndex(raw: Uint8Array, at: number): number {
-  const index = readUint32(raw, at + 4) * TWO_32 + readUint32(raw, at);
+  const index = readNumber(raw, at);
   if (!Number.isSafeInteger(index)) throw badAnswer('an index is not a safe integer');
   return index;
 }

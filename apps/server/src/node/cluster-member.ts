@@ -296,7 +296,6 @@ export class ClusterMember {
   applied(index: number): void {
     const { consensus } = this.raftRunner;
     this.#components.metrics.applied(index, consensus?.raft.isLeader === true);
-    this.#checkRemoval();
     consensus?.coordinator.applied();
     if (this.#isConfigurationPending) this.#updateConfiguration();
     this.repairs.checkProgress();
@@ -304,7 +303,7 @@ export class ClusterMember {
 
   /** Called after entries have been appended. */
   appended(index: number): void {
-    if (this.consensus?.raft.isLeader === true) this.#components.metrics.appended(index);
+    if (this.raftRunner.consensus?.raft.isLeader === true) this.#components.metrics.appended(index);
   }
 
   /**

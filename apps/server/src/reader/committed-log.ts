@@ -24,7 +24,7 @@ export class CommittedLog {
   /** Returns the commit index for a log that is flushed up to `flushed`. */
   commit(flushed: number): number {
     const { log, appliedIndex } = this.#store;
-    const marked = log.opaqueIndexes();
+    const marked = log.entries.opaqueIndexes;
     let end = Math.max(flushed, appliedIndex);
     if ((marked.at(-1) ?? 0) > this.#committed) {
       while (end > this.#committed && this.#isContinued(end)) end--;
@@ -42,7 +42,7 @@ export class CommittedLog {
   #isContinued(index: number): boolean {
     const { log } = this.#store;
     if (this.#wasContinued(index)) return true;
-    if (!log.opaqueIndexes().includes(index) || !this.#batchAt(index)?.continued.length)
+    if (!log.entries.opaqueIndexes.includes(index) || !this.#batchAt(index)?.continued.length)
       return false;
     this.#continued.set(index, log.termAt(index));
     return true;

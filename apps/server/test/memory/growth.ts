@@ -23,7 +23,7 @@ const STORE = [
   'LogEntries',
   'BlockCache',
   'MemoryRun',
-  'EntryTable',
+  'LogEntries',
   'EntrySizes',
   'TermRuns',
 ];

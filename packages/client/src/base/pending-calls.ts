@@ -52,7 +52,7 @@ export class PendingCalls {
   }
 
   beginWrite(timeoutMs: number): void {
-    this.begin();
+    this.#count++;
     if (this.#writes++ === 0 || timeoutMs > this.#writeTimeoutMs) this.#writeTimeoutMs = timeoutMs;
   }
 

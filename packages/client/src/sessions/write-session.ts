@@ -46,9 +46,9 @@ export class WriteSession {
   /** Whether all nodes that can lead know write sessions. Undefined until one has been reached. */
   get isSupported(): boolean | undefined {
     const { local, pool } = this.#components.calls.components;
-    if (local?.isHere === true) return true;
     const { version } = pool.expectedCluster;
-    return version === undefined ? undefined : version >= WRITE_SESSIONS_VERSION;
+    if ((version ?? 0) >= WRITE_SESSIONS_VERSION || local?.isHere === true) return true;
+    return version === undefined ? undefined : false;
   }
 
   /** The newest session, unless it has ended. */

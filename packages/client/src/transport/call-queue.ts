@@ -57,10 +57,7 @@ export class CallQueue {
 
   /** Starts counting `call` and returns true if there is capacity. Otherwise queues the call. */
   tryStart(call: QueuedCall): boolean {
-    if (this.#queue.length === 0 && this.#hasCapacity(call)) {
-      this.#add(call);
-      return true;
-    }
+    if (this.#queue.length === 0 && this.#admit(call)) return true;
     call.queuedAt = this.#queueTimeMs;
     this.#queue.push(call);
     this.#scheduleCheck();
@@ -77,9 +74,8 @@ export class CallQueue {
     this.#isStarting = true;
     while (this.#next < this.#queue.length) {
       const call = this.#queue[this.#next]!;
-      if (!this.#hasCapacity(call)) break;
+      if (!this.#admit(call)) break;
       this.#queue[this.#next++] = undefined;
-      this.#add(call);
       call.run();
     }
     this.#isStarting = false;
@@ -91,14 +87,14 @@ export class CallQueue {
     this.#expireIf(() => true);
   }
 
-  #hasCapacity({ operations, bytes }: CallSize): boolean {
-    if (this.#operations === 0) return true;
-    return this.#operations + operations <= this.#maxOperations && this.#bytes + bytes <= MAX_BYTES;
-  }
-
-  #add({ operations, bytes }: CallSize): void {
+  /** Starts counting a call if there is capacity for it. Returns whether there is. */
+  #admit({ operations, bytes }: CallSize): boolean {
+    const fits =
+      this.#operations + operations <= this.#maxOperations && this.#bytes + bytes <= MAX_BYTES;
+    if (!fits && this.#operations > 0) return false;
     this.#operations += operations;
     this.#bytes += bytes;
+    return true;
   }
 
   #replaceQueue(calls: QueuedCall[]): void {

@@ -94,7 +94,7 @@ export class ConnectionPool {
   #reportedLeader: string | undefined = '';
   /** Index of the endpoint to ask first while the leader is unknown. */
   #first: number;
-  #closed = false;
+  closed = false;
   #isStarted = false;
   /** Whether the client waits for its endpoints before it turns to the other members. */
   #isTurning = false;
@@ -125,10 +125,6 @@ export class ConnectionPool {
 
   /** For calls that run out of time while they wait for other calls. */
   readonly lateError: LateError = (what, timeoutMs) => timeoutAt(this.leaderRoute, what, timeoutMs);
-
-  get closed(): boolean {
-    return this.#closed;
-  }
 
   get isConnected(): boolean {
     return this.leaderRoute.connections().some((connection) => connection.isOpen);
@@ -218,7 +214,7 @@ export class ConnectionPool {
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
+    this.closed = true;
     this.#cancelTimer();
     this.closing.notify();
     this.connected.notify();
@@ -227,7 +223,7 @@ export class ConnectionPool {
   }
 
   #start(): void {
-    if (this.#isStarted || this.#closed) return;
+    if (this.#isStarted || this.closed) return;
     this.#isStarted = true;
     this.#endpoints[this.#first]!.start();
     this.#connectNext(1);
@@ -265,7 +261,7 @@ export class ConnectionPool {
 
   /** Connects to all endpoints. Returns whether one of them was idle. */
   #connectAll(): boolean {
-    return !this.#closed && this.#endpoints.filter((connection) => connection.start()).length > 0;
+    return !this.closed && this.#endpoints.filter((connection) => connection.start()).length > 0;
   }
 
   /** Connects to the other members if no endpoint is of use. One that is connecting gets a moment. */
@@ -285,7 +281,7 @@ export class ConnectionPool {
   }
 
   #connectMembers(): void {
-    if (this.#closed) return;
+    if (this.closed) return;
     const members = this.expectedCluster.members.slice(0, MAX_DISCOVERED);
     const started = members.filter((one) => (this.#find(one) ?? this.#discover(one))?.start());
     if (started.length > 0) this.#waitForConnecting();
@@ -357,7 +353,7 @@ export class ConnectionPool {
         const isConnecting = this.leaderRoute
           .connections()
           .some((connection) => connection.isOpen || connection.isConnecting);
-        if (!isConnecting && !this.#closed && this.#reportedLeader !== undefined)
+        if (!isConnecting && !this.closed && this.#reportedLeader !== undefined)
           this.#report(undefined);
       },
       refused: (reason, isFirst) => this.#refused(address, reason, isFirst),
@@ -446,6 +442,7 @@ export class ConnectionPool {
 
   #pickLeader(now: number): NodeConnection | undefined {
     if (now < this.#connectingUntil && this.#leader?.isConnecting === true) return undefined;
+    if (this.#mixedClusters === undefined && this.#leader?.isHealthy(now)) return this.#leader;
     return this.#unlessConnecting(this.#bestForLeader(now), now);
   }
 
@@ -486,7 +483,7 @@ export class ConnectionPool {
   }
 
   #discover(address: string): NodeConnection | undefined {
-    if (this.#closed || !isAddress(address)) return undefined;
+    if (this.closed || !isAddress(address)) return undefined;
     if (this.#discovered.size >= MAX_DISCOVERED && !this.#forgetUnused()) return undefined;
     const connection = this.#open(address, this.expectedCluster);
     this.#discovered.set(address, connection);

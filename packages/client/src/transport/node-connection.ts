@@ -1,4 +1,4 @@
-import { type Clock, DleError, isDleError, type Logger, type Random } from '@dle/common';
+import { type Clock, DleError, type Logger, type Random } from '@dle/common';
 import {
   PROTOCOL_RANGE,
   type RequestOptions,
@@ -293,7 +293,7 @@ export class NodeConnection {
     if (error?.code === 'DLE_ABORTED') return;
     const now = this.#clock.now();
     this.#lastFailure = error?.retryable === true ? error : undefined;
-    if (isDleError(error, 'DLE_TIMEOUT')) {
+    if (error?.code === 'DLE_TIMEOUT') {
       this.#avoidUntil = now + AVOID_MS;
     } else {
       this.#answeredAt = now;

@@ -30,7 +30,7 @@ export interface ConnectionUser {
    * DleError, the connection is closed.
    */
   frame(frames: FrameParser): void;
-  /** Called whenever the operating system has accepted bytes. */
+  /** Called when the operating system has accepted bytes while this side does not read. */
   progress?(): void;
   /** Called when `hasTime` may have become true. */
   resumed?(): void;
@@ -66,6 +66,7 @@ export class Connection {
   /** The address of the other side. */
   readonly remote: string;
   readonly memory: MemoryAccount;
+  readonly outbox: Outbox;
   /** See `Socket.pair`. */
   readonly pair: Socket['pair'];
   readonly #clock: Clock;
@@ -73,7 +74,7 @@ export class Connection {
   readonly #faults: FaultLog;
   readonly #socket: Socket;
   #frames: FrameParser;
-  readonly #outbox: Outbox;
+
   readonly #outboxOptions: { maxBodyBytes: number; maxQueuedBytes: number };
   readonly #keepalive: Keepalive;
   #user: ConnectionUser;
@@ -102,7 +103,7 @@ export class Connection {
     this.memory = components.memory.open(this);
     const { memory } = this;
     this.#frames = new FrameParser(MAX_HELLO_BYTES, memory);
-    this.#outbox = new Outbox(
+    this.outbox = new Outbox(
       { clock, socket, memory, progress: () => this.#progress() },
       this.#outboxOptions,
     );
@@ -129,27 +130,14 @@ export class Connection {
     });
   }
 
-  get bufferedBytes(): number {
-    return this.#outbox.bufferedBytes;
-  }
-
-  get bufferedAnswerBytes(): number {
-    return this.#outbox.bufferedAnswerBytes;
-  }
-
-  /** The number of bytes that the operating system has accepted in total. */
-  get takenBytes(): number {
-    return this.#outbox.takenBytes;
-  }
-
   /** Sends a ping, which the other side answers with a pong. */
   ping(): void {
-    if (this.closedReason === undefined) this.#outbox.put(FrameKind.ping, 0);
+    if (this.closedReason === undefined) this.outbox.put(FrameKind.ping, 0);
   }
 
   /** Resets the keep-alive, as if data had been received. */
   markAlive(): void {
-    this.#keepalive.received();
+    this.#keepalive.hasReceived = true;
   }
 
   /** Whether a frame is partly received, and some of it arrived recently. */
@@ -161,12 +149,7 @@ export class Connection {
    * Whether the other side has to receive or send data before memory is freed. See `MemoryHolder`.
    */
   get isWaiting(): boolean {
-    return this.bufferedBytes > 0 || (this.#reading && !this.#frames.between);
-  }
-
-  /** The number of the last frame that may have been sent, at least in part. */
-  get handedOver(): number {
-    return this.#outbox.handedOver;
+    return this.outbox.bufferedBytes > 0 || (this.#reading && !this.#frames.between);
   }
 
   /**
@@ -209,7 +192,7 @@ export class Connection {
     this.pongUntilReading();
     this.#turns.postpone(() => {
       this.#isPostponed = false;
-      this.#keepalive.received();
+      this.#keepalive.hasReceived = true;
       this.#resume();
     });
   }
@@ -220,8 +203,8 @@ export class Connection {
    */
   send(kind: FrameKind, id: number, control?: Control, raw?: RawParts): number {
     this.checkOpen();
-    const number = this.#outbox.put(kind, id, control, raw);
-    this.#keepalive.sent();
+    const number = this.outbox.put(kind, id, control, raw);
+    this.#keepalive.hasSent = true;
     return number;
   }
 
@@ -235,7 +218,7 @@ export class Connection {
    * side is dead.
    */
   setReading(reading: boolean, isBusy: boolean): void {
-    this.#keepalive.setPaused(isBusy);
+    this.#keepalive.isPaused = isBusy;
     if (reading === this.#reading || this.closedReason !== undefined) return;
     this.#reading = reading;
     if (!reading) {
@@ -266,15 +249,10 @@ export class Connection {
     if (this.#reading && !this.#isPostponed) this.#socket.resume();
   }
 
-  /** Sends the queued frames immediately, instead of at the end of the turn. */
-  flush(): void {
-    this.#outbox.flush();
-  }
-
   /** Closes a broken connection immediately. Does nothing if it is closed. */
   fail(reason: DleError, refusal?: DleError): void {
     if (this.closedReason === undefined) this.#close(reason, refusal);
-    this.#outbox.discard();
+    this.outbox.discard();
     this.#socket.destroy();
   }
 
@@ -285,8 +263,8 @@ export class Connection {
    */
   close(reason: DleError, refusal: DleError | undefined, taken?: number): void {
     if (this.closedReason !== undefined) return;
-    if (refusal !== undefined) this.#outbox.put(FrameKind.refusal, 0, refusalOf(refusal, taken));
-    this.#outbox.end();
+    if (refusal !== undefined) this.outbox.put(FrameKind.refusal, 0, refusalOf(refusal, taken));
+    this.outbox.end();
     this.#close(reason);
     // If a socket is closed with unread data, TCP resets the connection, and the other side loses
     // data that it has not read.
@@ -335,7 +313,7 @@ export class Connection {
   };
 
   #receive(): void {
-    this.#keepalive.received();
+    this.#keepalive.hasReceived = true;
     this.memory.hasMoved = true;
     this.receivedAt = this.#clock.now();
     if (this.#turns?.hasTime(this.receivedAt) === false) this.yield();
@@ -381,14 +359,15 @@ export class Connection {
    * not fill the outbox.
    */
   #pong(): void {
-    if (this.#outbox.bufferedBytes === 0) this.send(FrameKind.pong, 0);
+    if (this.outbox.bufferedBytes === 0) this.send(FrameKind.pong, 0);
   }
 
   #progress(): void {
     this.memory.hasMoved = true;
+    if (this.#reading) return;
     // Sent bytes count as a keep-alive only while this side does not read, because the operating
     // system accepts some data even if the peer is dead.
-    if (!this.#reading) this.#keepalive.received();
+    this.#keepalive.hasReceived = true;
     if (this.closedReason === undefined) this.#user.progress?.();
   }
 

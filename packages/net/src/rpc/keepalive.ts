@@ -20,14 +20,17 @@ export interface KeepaliveComponents {
  * minute must first read the data that arrived meanwhile.
  */
 export class Keepalive {
+  /** To be set when data was received, and when a frame was queued. */
+  hasReceived = true;
+  hasSent = true;
+  /** Suspends the detection while this side is too busy to read, because silence then means nothing. */
+  isPaused = false;
   readonly #clock: Clock;
   readonly #ping: () => void;
   readonly #dead: (silentMs: number) => void;
   readonly #intervalMs: number;
   #cancel: (() => void) | undefined;
-  #hasReceived = true;
-  #hasSent = true;
-  #isPaused = false;
+
   #silentIntervals = 0;
 
   constructor(components: KeepaliveComponents, options: { readonly intervalMs: number }) {
@@ -46,34 +49,17 @@ export class Keepalive {
     this.#cancel = undefined;
   }
 
-  /** Call this when data was received. */
-  received(): void {
-    this.#hasReceived = true;
-  }
-
-  /** Call this when a frame was queued. */
-  sent(): void {
-    this.#hasSent = true;
-  }
-
-  /**
-   * Suspends the detection while this side is too busy to read, because silence then means nothing.
-   */
-  setPaused(isBusy: boolean): void {
-    this.#isPaused = isBusy;
-  }
-
   #tick(): void {
-    this.#silentIntervals = this.#hasReceived || this.#isPaused ? 0 : this.#silentIntervals + 1;
-    if (!this.#hasReceived || !this.#hasSent) this.#ping();
-    this.#hasReceived = false;
-    this.#hasSent = false;
+    this.#silentIntervals = this.hasReceived || this.isPaused ? 0 : this.#silentIntervals + 1;
+    if (!this.hasReceived || !this.hasSent) this.#ping();
+    this.hasReceived = false;
+    this.hasSent = false;
     this.start();
     if (this.#silentIntervals < MAX_SILENT_INTERVALS) return;
     // After a delay of the event loop, the timer may fire before received data is read. Deferring
     // reads it first.
     this.#clock.defer(() => {
-      if (this.#cancel === undefined || this.#hasReceived) return;
+      if (this.#cancel === undefined || this.hasReceived) return;
       this.#dead(this.#silentIntervals * this.#intervalMs);
     });
   }

@@ -1,5 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
-import { assert, offAbort, onAbort } from '@dle/common/internal';
+import { failedAssertion, offAbort, onAbort } from '@dle/common/internal';
 import type { Reply, Waiter } from '../wire/types.js';
 
 /** The limit for pending requests on one connection. Each takes about 500 bytes. */
@@ -56,7 +56,7 @@ export class PendingRequests {
   readonly #isReceiving: () => boolean;
   /** The length is a power of two. At most half of the slots are occupied. */
   #slots: (Pending | undefined)[] = new Array(FIRST_SLOTS).fill(undefined);
-  #size = 0;
+  size = 0;
   #lastId = 0;
   #lastPosition = 0;
   #cancelTimer: (() => void) | undefined;
@@ -69,23 +69,19 @@ export class PendingRequests {
     this.#isReceiving = components.isReceiving;
   }
 
-  get size(): number {
-    return this.#size;
-  }
-
   /**
    * Returns the next free id, 1 to 2^32 - 1, then again from 1. Throws DLE_OVERLOADED if there are
    * too many pending requests.
    */
   nextId(): number {
-    if (this.#size >= MAX_PENDING_REQUESTS) {
+    if (this.size >= MAX_PENDING_REQUESTS) {
       throw new DleError(
         'DLE_OVERLOADED',
         `${MAX_PENDING_REQUESTS} requests are waiting for responses on this connection`,
         { retryable: true },
       );
     }
-    if (this.#size * 2 >= this.#slots.length) this.#grow();
+    if (this.size * 2 >= this.#slots.length) this.#grow();
     do this.#lastId = this.#lastId === MAX_ID ? 1 : this.#lastId + 1;
     while (this.#slots[this.#slotOf(this.#lastId)] !== undefined);
     return this.#lastId;
@@ -101,7 +97,7 @@ export class PendingRequests {
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
     const abort = signal && this.#failOnAbort(id, signal);
     const slot = this.#slotOf(id);
-    assert(this.#slots[slot] === undefined, 'the request has no slot');
+    if (this.#slots[slot] !== undefined) throw failedAssertion('the request has no slot');
     this.#slots[slot] = {
       id,
       waiter,
@@ -113,7 +109,7 @@ export class PendingRequests {
       signal,
       abort,
     };
-    this.#size++;
+    this.size++;
     this.#watch(deadline);
   }
 
@@ -176,7 +172,7 @@ export class PendingRequests {
     const pending = this.#slots[slot];
     if (pending?.id !== id) return undefined;
     this.#slots[slot] = undefined;
-    this.#size--;
+    this.size--;
     if (pending.abort !== undefined) offAbort(pending.signal, pending.abort);
     return pending;
   }

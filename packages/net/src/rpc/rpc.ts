@@ -173,7 +173,7 @@ export class Rpc {
 
   /** The number of bytes that the operating system has not accepted yet. */
   get bufferedBytes(): number {
-    return this.#connection.bufferedBytes;
+    return this.#connection.outbox.bufferedBytes;
   }
 
   /** Why the connection is closed. Undefined while it is open. */
@@ -308,7 +308,7 @@ export class Rpc {
 
   /** Sends the messages of this turn immediately, instead of at the end of the turn. */
   flush(): void {
-    this.#connection.flush();
+    this.#connection.outbox.flush();
   }
 
   /**
@@ -474,11 +474,11 @@ export class Rpc {
     const maxHandlingBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxHandlingBytes;
     const maxAnswerBytes = isShort ? ALWAYS_HELD_BYTES : this.#maxAnswerBytes;
     const busy = isCrowded || this.#handlingBytes - this.#waitingBytes > maxHandlingBytes;
-    const full = this.#connection.bufferedAnswerBytes > maxAnswerBytes;
+    const full = this.#connection.outbox.bufferedAnswerBytes > maxAnswerBytes;
     const draining = this.#draining !== undefined;
     this.#connection.setReading(!busy && !full && !draining, busy || draining);
     if (busy) this.#connection.pongUntilReading();
-    if (this.#handlingBytes === 0 && this.bufferedBytes === 0) this.#draining?.();
+    if (draining && this.#handlingBytes === 0 && this.bufferedBytes === 0) this.#draining!();
   }
 
   #closed(reason: DleError, refusal: DleError | undefined): void {
@@ -486,7 +486,7 @@ export class Rpc {
     else this.#connection.logFault(reason.message, refusal);
     this.#silence?.end();
     this.#unread.length = 0;
-    this.#pending.failAll(reason, this.#connection.handedOver, takenBefore(refusal));
+    this.#pending.failAll(reason, this.#connection.outbox.handedOver, takenBefore(refusal));
     this.#draining?.();
     this.#gone.resolve(reason);
     try {

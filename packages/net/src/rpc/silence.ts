@@ -21,7 +21,7 @@ export interface SilenceComponents {
     /** When data was last received. */
     readonly receivedAt: number;
     /** The number of bytes that the operating system has accepted in total. */
-    readonly takenBytes: number;
+    readonly outbox: { readonly takenBytes: number };
     /** Sends a ping, which the other side answers. */
     ping(): void;
   };
@@ -58,7 +58,7 @@ export class Silence {
 
   /** Like `ms`, minus the time that a slow network needs for the bytes sent meanwhile. */
   get unexplainedMs(): number {
-    const bytes = this.#components.connection.takenBytes - this.#takenBytes;
+    const bytes = this.#components.connection.outbox.takenBytes - this.#takenBytes;
     return Math.max(0, this.ms - bytes / MIN_BYTES_PER_MS);
   }
 
@@ -91,10 +91,10 @@ export class Silence {
   }
 
   #reset(): void {
-    const { receivedAt, takenBytes } = this.#components.connection;
+    const { receivedAt, outbox } = this.#components.connection;
     this.#silentChecks = 0;
     this.#receivedAt = receivedAt;
-    this.#takenBytes = takenBytes;
+    this.#takenBytes = outbox.takenBytes;
   }
 
   #schedule(): void {

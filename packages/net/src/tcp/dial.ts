@@ -88,7 +88,7 @@ function greet(components: DialComponents, options: DialOptions, socket: Socket)
       connection.send(FrameKind.hello, 0, hello as unknown as Control);
       // The hello is flushed at once, so that thousands of connecting clients do not each hold a
       // buffer until the turn ends.
-      connection.flush();
+      connection.outbox.flush();
     } catch (error) {
       connection.fail(DleError.from(error));
     }

@@ -116,7 +116,7 @@ export class IncomingConnection implements Served {
     const welcome = this.#acceptor.hello(hello, connection.remote, tlsOf(this.#socket));
     if (hello.role === 'member') connection.prefer();
     connection.send(FrameKind.welcome, 0, welcome as unknown as Control);
-    connection.flush();
+    connection.outbox.flush();
     const { maxQueuedBytes, maxHandlingBytes } = this.#options;
     this.rpc = new Rpc(
       {

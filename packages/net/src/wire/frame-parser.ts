@@ -198,13 +198,14 @@ export class FrameParser {
   }
 
   #readHeader(): boolean {
-    if (this.#rest() === 0) return false;
-    if (this.#headerFilled === 0 && this.#rest() >= FRAME_HEADER_BYTES) {
+    const rest = this.#rest();
+    if (rest === 0) return false;
+    if (this.#headerFilled === 0 && rest >= FRAME_HEADER_BYTES) {
       this.#parseHeader(this.#chunk, this.#position);
       this.#position += FRAME_HEADER_BYTES;
       return true;
     }
-    const taken = Math.min(FRAME_HEADER_BYTES - this.#headerFilled, this.#rest());
+    const taken = Math.min(FRAME_HEADER_BYTES - this.#headerFilled, rest);
     const end = this.#position + taken;
     this.#header.bytes.set(this.#chunk.bytes.subarray(this.#position, end), this.#headerFilled);
     this.#headerFilled += taken;

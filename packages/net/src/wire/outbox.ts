@@ -105,7 +105,8 @@ export class Outbox {
   #writingBytes = 0;
   #writingAnswerBytes = 0;
   #frames = 0;
-  #handedOver = 0;
+  /** The number of the last frame that may have been sent, at least in part. */
+  handedOver = 0;
   #writing = false;
   #ending = false;
   /**
@@ -133,11 +134,6 @@ export class Outbox {
   /** The part of `bufferedBytes` that belongs to responses. */
   get bufferedAnswerBytes(): number {
     return this.#queuedAnswerBytes + this.#writingAnswerBytes;
-  }
-
-  /** The number of the last frame that may have been sent, at least in part. */
-  get handedOver(): number {
-    return this.#handedOver;
   }
 
   /**
@@ -180,7 +176,7 @@ export class Outbox {
   /** Writes the queued frames, then ends the sending side of the socket. No frame may follow. */
   end(): void {
     this.#ending = true;
-    this.#handedOver = this.#frames;
+    this.handedOver = this.#frames;
     this.#flush();
   }
 
@@ -199,12 +195,12 @@ export class Outbox {
     const { maxBodyBytes, maxQueuedBytes } = this.#options;
     checkBodyBytes(bodyBytes, maxBodyBytes);
     if (isAlwaysAccepted(kind, frameBytes)) return;
-    if (!this.#memory.hasRoom(frameBytes, this.bufferedBytes === 0)) throw this.#memory.shortage();
-    if (this.bufferedBytes === 0) return;
-    if (this.bufferedBytes + frameBytes > maxQueuedBytes) {
+    const { bufferedBytes } = this;
+    if (!this.#memory.hasRoom(frameBytes, bufferedBytes === 0)) throw this.#memory.shortage();
+    if (bufferedBytes > 0 && bufferedBytes + frameBytes > maxQueuedBytes) {
       throw new DleError(
         'DLE_OVERLOADED',
-        `${this.bufferedBytes} bytes are waiting to be sent; the limit is ${maxQueuedBytes}`,
+        `${bufferedBytes} bytes are waiting to be sent; the limit is ${maxQueuedBytes}`,
         { retryable: true },
       );
     }
@@ -275,7 +271,7 @@ export class Outbox {
     const bytes = this.#socket.writeNow?.(buffer.bytes, this.#used) ?? 0;
     if (bytes === 0) return false;
     this.#hasWrittenEarly = this.#turnEnd.isScheduled;
-    this.#handedOver = this.#frames;
+    this.handedOver = this.#frames;
     this.takenBytes += bytes;
     this.#queuedBytes -= bytes;
     this.#memory.add(-bytes);
@@ -301,7 +297,7 @@ export class Outbox {
     const buffers = this.#full;
     this.#parts = [];
     this.#full = [];
-    this.#handedOver = this.#frames;
+    this.handedOver = this.#frames;
     this.#writingBytes = this.#queuedBytes;
     this.#writingAnswerBytes = this.#queuedAnswerBytes;
     this.#queuedBytes = 0;

@@ -140,8 +140,8 @@ export class SharedMemory {
 export class MemoryAccount {
   readonly #memory: SharedMemory;
   readonly #holder: MemoryHolder;
-  #bytes = 0;
-  /** The part of `#bytes` that belongs to requests in progress. */
+  bytes = 0;
+  /** The part of `bytes` that belongs to requests in progress. */
   #heldBytes = 0;
   /** See `SharedMemory.runningBytes`. */
   #runningBytes = 0;
@@ -152,10 +152,6 @@ export class MemoryAccount {
   constructor(memory: SharedMemory, holder: MemoryHolder) {
     this.#memory = memory;
     this.#holder = holder;
-  }
-
-  get bytes(): number {
-    return this.#bytes;
   }
 
   get isStill(): boolean {
@@ -177,7 +173,7 @@ export class MemoryAccount {
   add(bytes: number): void {
     if (bytes > 0) this.#memory.garbage.pass(bytes);
     if (!this.#isOpen) return;
-    this.#bytes += bytes;
+    this.bytes += bytes;
     this.#memory.usedBytes += bytes;
   }
 
@@ -188,7 +184,7 @@ export class MemoryAccount {
   hold(bytes: number): void {
     if (!this.#isOpen && this.#heldBytes === 0) return;
     this.#heldBytes += bytes;
-    this.#bytes += bytes;
+    this.bytes += bytes;
     this.#memory.usedBytes += bytes;
   }
 
@@ -237,13 +233,13 @@ export class MemoryAccount {
    * and for members, which have no limit.
    */
   close(): void {
-    this.add(this.#heldBytes - this.#bytes);
+    this.add(this.#heldBytes - this.bytes);
     this.#isOpen = false;
     this.#memory.forget(this);
   }
 
   evict(stalledMs: number): void {
-    const message = `no progress for ${stalledMs} ms, and other connections need its ${this.#bytes} bytes of memory`;
+    const message = `no progress for ${stalledMs} ms, and other connections need its ${this.bytes} bytes of memory`;
     this.#memory.refusals++;
     this.#holder.fail(new DleError('DLE_OVERLOADED', message, { retryable: true }));
     this.close();

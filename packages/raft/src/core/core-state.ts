@@ -1,6 +1,5 @@
 import type { Random } from '@dle/common';
 import { assert, failedAssertion } from '@dle/common/internal';
-import { isOnlyVoter } from './configuration.js';
 import { HeldMessages } from './held-messages.js';
 import { LogView } from './log-view.js';
 import type { CoreStatus, PeerStatus } from './status.js';
@@ -82,8 +81,8 @@ export class CoreState {
    * The only voter waits for its disk, because no other node could take over.
    */
   get diskDeadline(): number {
-    const newest = this.log.configuration;
-    if (newest && isOnlyVoter(newest.configuration, this.id)) return Number.POSITIVE_INFINITY;
+    const { voters } = this.log;
+    if (voters.length === 1 && voters[0] === this.id) return Number.POSITIVE_INFINITY;
     return this.writes.pendingSince + this.options.diskTimeoutMs;
   }
 
@@ -93,8 +92,8 @@ export class CoreState {
    */
   purgeableIndex(retainedBytes: number, neededAfter: number, extraBytes: number): number {
     const { lastIndex, baseIndex } = this.log;
-    const unretained = this.log.firstWithin(lastIndex, retainedBytes) - 1;
-    const excess = this.log.firstWithin(lastIndex, this.options.maxLogBytes + extraBytes) - 1;
+    const unretained = this.log.sizes.firstWithin(lastIndex, retainedBytes) - 1;
+    const excess = this.log.sizes.firstWithin(lastIndex, this.options.maxLogBytes + extraBytes) - 1;
     const purgeable = Math.min(this.#reportedCommit, unretained, Math.max(neededAfter, excess));
     return Math.max(baseIndex, this.log.groups.endAtOrBefore(purgeable));
   }

@@ -1,11 +1,11 @@
-import { assert, failedAssertion } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 
 /**
  * Entries per chunk: a compromise between the memory of a short log and the number of arrays of a
  * long one.
  */
-const CHUNK_ENTRIES = 1_024;
-/** Selects the place of an entry in its chunk. `%` is slow for indexes that are floats. */
+const CHUNK_BITS = 10;
+const CHUNK_ENTRIES = 1 << CHUNK_BITS;
 const PLACE_MASK = CHUNK_ENTRIES - 1;
 
 /**
@@ -14,52 +14,56 @@ const PLACE_MASK = CHUNK_ENTRIES - 1;
  * entry.
  */
 export class EntrySizes {
-  /** The first chunk contains the entry after the base. */
   readonly #chunks: Float64Array[] = [];
+  /** The index at which the first chunk begins. */
+  #start: number;
   #base: number;
-  /** The running total at the base. */
+  /** The running totals at the base and at the last entry. */
   #before = 0;
-  #last: number;
+  #total = 0;
+  lastIndex: number;
 
   constructor(baseIndex: number) {
+    this.#start = baseIndex + 1;
     this.#base = baseIndex;
-    this.#last = baseIndex;
+    this.lastIndex = baseIndex;
   }
 
-  get lastIndex(): number {
-    return this.#last;
+  /** The size of all entries after the base. */
+  get bytes(): number {
+    return this.#total - this.#before;
   }
 
   append(bytes: number): void {
-    assert(Number.isSafeInteger(bytes) && bytes >= 0, 'invalid entry size');
-    const total = this.through(this.#last) + bytes;
-    const chunk = this.#chunkOf(this.#last + 1);
-    if (chunk === this.#chunks.length) this.#chunks.push(new Float64Array(CHUNK_ENTRIES));
-    this.#chunks[chunk]![this.#last & PLACE_MASK] = total;
-    this.#last++;
+    if (!(Number.isSafeInteger(bytes) && bytes >= 0)) throw failedAssertion('invalid entry size');
+    const at = ++this.lastIndex - this.#start;
+    this.#total += bytes;
+    this.#chunks[at >>> CHUNK_BITS] ??= new Float64Array(CHUNK_ENTRIES);
+    this.#chunks[at >>> CHUNK_BITS]![at & PLACE_MASK] = this.#total;
   }
 
   /** Removes the entries from `index` on. `index` is above the base. */
   truncate(index: number): void {
-    this.#last = Math.min(this.#last, index - 1);
-    const isEmpty = this.#last === this.#base;
-    this.#chunks.length = isEmpty ? 0 : this.#chunkOf(this.#last) + 1;
+    this.lastIndex = Math.min(this.lastIndex, index - 1);
+    this.#total = this.through(this.lastIndex);
+    this.#chunks.length = Math.ceil((this.lastIndex + 1 - this.#start) / CHUNK_ENTRIES);
   }
 
   /** Removes the entries up to `index`, which becomes the base. */
   purge(index: number): void {
     this.#before = this.through(index);
-    const dropped = this.#chunkOf(index + 1);
     this.#base = index;
-    this.#chunks.splice(0, dropped);
+    const dropped = this.#chunks.splice(0, (index + 1 - this.#start) >>> CHUNK_BITS);
+    this.#start += dropped.length * CHUNK_ENTRIES;
   }
 
   /** Returns the running total up to and including `index`. It includes purged entries. */
   through(index: number): number {
     if (index === this.#base) return this.#before;
-    if (!(index > this.#base && index <= this.#last))
+    if (!(index > this.#base && index <= this.lastIndex))
       throw failedAssertion('the entry is not in the log');
-    return this.#chunks[this.#chunkOf(index)]![(index - 1) & PLACE_MASK]!;
+    const at = index - this.#start;
+    return this.#chunks[at >>> CHUNK_BITS]![at & PLACE_MASK]!;
   }
 
   /**
@@ -84,17 +88,14 @@ export class EntrySizes {
    */
   lastWithin(first: number, budget: number): number {
     const limit = this.through(first - 1) + budget;
+    if (this.#total <= limit) return this.lastIndex;
     let low = first - 1;
-    let high = this.#last;
+    let high = this.lastIndex;
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
       if (this.through(middle) <= limit) low = middle;
       else high = middle - 1;
     }
     return low;
-  }
-
-  #chunkOf(index: number): number {
-    return Math.floor((index - 1) / CHUNK_ENTRIES) - Math.floor(this.#base / CHUNK_ENTRIES);
   }
 }

@@ -169,7 +169,7 @@ export class Leader {
   neededAfter(onlyReceivers: boolean, retainedBytes: number): number {
     const { now, log, options } = this.#state;
     const silent = now - KEEP_LOG_TIMEOUTS * options.electionTimeoutMs;
-    const unretained = log.firstWithin(log.lastIndex, retainedBytes) - 1;
+    const unretained = log.sizes.firstWithin(log.lastIndex, retainedBytes) - 1;
     let needed = Number.POSITIVE_INFINITY;
     for (const { id, state, match, lastHeard, lastIndexWhenHeard, installedAt } of this.#peers
       .all) {
@@ -425,7 +425,8 @@ export class Leader {
    * (paper section 5.4.2, figure 8).
    */
   #commitByQuorum(): void {
-    const { log, term, writes } = this.#state;
+    const { log, term, writes, commit } = this.#state;
+    if (commit === log.lastIndex) return;
     const flushed = this.#peers.reachedByQuorum((peer) => peer.match, writes.durableIndex);
     const index = log.groups.endAtOrBefore(flushed);
     if (index <= this.#state.commit || log.termAt(index) !== term) return;

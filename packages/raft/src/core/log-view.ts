@@ -1,5 +1,5 @@
 import { assert, failedAssertion } from '@dle/common/internal';
-import { isOnlyVoter, NO_MEMBERS } from './configuration.js';
+import { isOnlyVoter, NO_MEMBERS, votersOf } from './configuration.js';
 import { EntryGroups } from './entry-groups.js';
 import { EntrySizes } from './entry-sizes.js';
 import { TermRuns } from './term-runs.js';
@@ -15,7 +15,7 @@ export const NO_BASE: LogBase = { index: 0, term: 0, configuration: undefined };
 export class LogView {
   readonly groups: EntryGroups = new EntryGroups();
   readonly #terms: TermRuns;
-  readonly #sizes: EntrySizes;
+  readonly sizes: EntrySizes;
   /**
    * The configuration at the base and all later ones, in log order. When the last one is truncated,
    * the one before it is in force again.
@@ -28,12 +28,14 @@ export class LogView {
   configuration: IndexedConfiguration | undefined;
   /** The members of that configuration. */
   members: Configuration = NO_MEMBERS;
+  /** Its voters, including the outgoing ones. */
+  voters: readonly NodeId[] = [];
 
   constructor({ index, term, configuration }: LogBase, batches: Iterable<EntryBatch>) {
     this.baseIndex = index;
     this.lastIndex = index;
     this.#terms = new TermRuns(index, term);
-    this.#sizes = new EntrySizes(index);
+    this.sizes = new EntrySizes(index);
     if (configuration !== undefined) this.#configure(configuration);
     for (const batch of batches) this.append(batch, batch.firstIndex);
   }
@@ -77,7 +79,7 @@ export class LogView {
   purge(index: number): LogBase {
     const base = this.baseAt(index);
     this.#terms.purge(index);
-    this.#sizes.purge(index);
+    this.sizes.purge(index);
     this.groups.purge(index);
     const kept = this.#configurations.indexOf(base.configuration!);
     if (kept > 0) this.#configurations.splice(0, kept);
@@ -118,7 +120,7 @@ export class LogView {
   /** Appends an entry that is not a configuration. */
   appendOne(term: number, bytes: number): void {
     this.#terms.append(this.lastIndex + 1, term);
-    this.#sizes.append(bytes);
+    this.sizes.append(bytes);
     this.lastIndex++;
   }
 
@@ -133,6 +135,7 @@ export class LogView {
     if (added !== undefined) this.#configurations.push(added);
     this.configuration = this.#configurations.at(-1);
     this.members = this.configuration?.configuration ?? NO_MEMBERS;
+    this.voters = votersOf(this.members);
   }
 
   /** Removes the entries from `index` on, with their configurations. */
@@ -140,7 +143,7 @@ export class LogView {
     const isInLog = index > this.baseIndex && index <= this.lastIndex;
     assert(isInLog, `entry ${index} is not in the log`);
     this.#terms.truncate(index);
-    this.#sizes.truncate(index);
+    this.sizes.truncate(index);
     this.groups.truncate(index);
     this.lastIndex = index - 1;
     while ((this.#configurations.at(-1)?.index ?? 0) >= index) this.#configurations.pop();
@@ -165,22 +168,6 @@ export class LogView {
   }
 
   bytesBetween(firstIndex: number, lastIndex: number): number {
-    return this.#sizes.through(lastIndex) - this.#sizes.through(firstIndex - 1);
-  }
-
-  /**
-   * Returns the smallest index from which all entries up to `lastIndex` fit into `budget` bytes, or
-   * `lastIndex + 1` if none fits.
-   */
-  firstWithin(lastIndex: number, budget: number): number {
-    return this.#sizes.firstWithin(lastIndex, budget);
-  }
-
-  /**
-   * Returns the largest index up to which all entries from `firstIndex` on fit into `budget` bytes,
-   * or `firstIndex - 1` if none fits.
-   */
-  lastWithin(firstIndex: number, budget: number): number {
-    return this.#sizes.lastWithin(firstIndex, budget);
+    return this.sizes.through(lastIndex) - this.sizes.through(firstIndex - 1);
   }
 }

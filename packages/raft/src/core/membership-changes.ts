@@ -1,4 +1,4 @@
-import { applyChange, enterJoint, isJoint, leaveJoint, votersOf } from './configuration.js';
+import { applyChange, enterJoint, isJoint, leaveJoint } from './configuration.js';
 import type { CoreState } from './core-state.js';
 import type { Peers } from './peers.js';
 import { majority } from './quorum.js';
@@ -25,7 +25,7 @@ export class MembershipChanges {
   /** Whether the latest configuration removes this node from the voters. */
   get isRemoved(): boolean {
     const { id, log } = this.#state;
-    return !votersOf(log.members).includes(id);
+    return !log.voters.includes(id);
   }
 
   /** Whether that configuration is committed, so this node must step down. */

@@ -27,6 +27,7 @@ const FIELDS: {
 };
 
 const COMMON_NUMBERS = ['from', 'to', 'term'];
+const OPTIONAL_NUMBERS = ['backlog', 'lastIndex', 'pauseMs', 'promiseMs'];
 
 /**
  * Checks the form of a message from the network: a known type, all fields present, and numbers that
@@ -40,8 +41,10 @@ export function parseMessage(control: Readonly<Record<string, unknown>>): Messag
     throw new DleError('DLE_FORMAT', `unknown consensus message: ${String(type).slice(0, 64)}`);
   }
   const { numbers, flags } = FIELDS[type as Message['type']];
-  requireNumbers(control, COMMON_NUMBERS);
-  requireNumbers(control, numbers);
+  const wrong = firstNotWhole(control, COMMON_NUMBERS) ?? firstNotWhole(control, numbers);
+  if (wrong !== undefined) {
+    throw new DleError('DLE_FORMAT', `${type}: ${wrong} must be a whole number`);
+  }
   for (const name of flags) {
     if (typeof control[name] !== 'boolean') {
       throw new DleError('DLE_FORMAT', `${type}: ${name} must be true or false`);
@@ -50,14 +53,13 @@ export function parseMessage(control: Readonly<Record<string, unknown>>): Messag
   return control as unknown as Message;
 }
 
-function requireNumbers(
-  control: Readonly<Record<string, unknown>>,
-  names: readonly string[],
-): void {
-  for (const name of names) {
-    if (isWholeNumber(control[name])) continue;
-    throw new DleError('DLE_FORMAT', `${control.type}: ${name} must be a whole number`);
+/** Returns the first of the fields `names` that is no safe integer from 0. `missing` is the default. */
+function firstNotWhole(message: object, names: readonly string[], missing?: 0): string | undefined {
+  for (let at = 0; at < names.length; at++) {
+    const value = (message as Readonly<Record<string, number>>)[names[at]!] ?? missing;
+    if (!Number.isSafeInteger(value) || value! < 0) return names[at];
   }
+  return undefined;
 }
 
 /**
@@ -67,21 +69,13 @@ function requireNumbers(
 export function isValidMessage(message: Message, entries: EntryBatch | undefined): boolean {
   const { type, from, term } = message;
   if (!Object.hasOwn(FIELDS, type)) return false;
-  if (!isWholeNumber(from) || from < 1) return false;
+  if (!Number.isSafeInteger(from) || from < 1) return false;
   // A node refuses a pre-vote in its own term, which can be 0. All other terms start at 1.
   const lowestTerm = type === 'preVoteResponse' ? 0 : 1;
-  if (!isWholeNumber(term) || term < lowestTerm || term >= MAX_TERM) return false;
-  const fields = message as unknown as Readonly<Record<string, unknown>>;
-  for (const name of FIELDS[type].numbers) if (!isWholeNumber(fields[name])) return false;
-  if (type === 'heartbeat' && !isWholeNumber(message.pauseMs ?? 0)) return false;
-  if (type === 'heartbeatResponse' && !isWholeNumber(message.promiseMs ?? 0)) return false;
-  if (type === 'timeoutNow' && !isWholeNumber(message.lastIndex ?? 0)) return false;
-  if (!isWholeNumber(fields.backlog ?? 0)) return false;
+  if (!Number.isSafeInteger(term) || term < lowestTerm || term >= MAX_TERM) return false;
+  if (firstNotWhole(message, FIELDS[type].numbers) !== undefined) return false;
+  if (firstNotWhole(message, OPTIONAL_NUMBERS, 0) !== undefined) return false;
   return type === 'appendRequest' ? hasValidEntries(message, entries) : entries === undefined;
-}
-
-function isWholeNumber(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 /** Whether the entries follow `previousIndex`, end at `lastIndex`, and have rising terms. */

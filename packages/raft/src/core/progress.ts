@@ -89,7 +89,7 @@ export class Progress {
   onSent(lastIndex: number, bytes: number): void {
     if (this.state !== 'replicate')
       throw failedAssertion(`entries were sent in state ${this.state}`);
-    assert(lastIndex >= this.next, 'the request has no entries');
+    if (lastIndex < this.next) throw failedAssertion('the request has no entries');
     this.inflights.add(lastIndex, bytes);
     this.next = lastIndex + 1;
   }

@@ -124,8 +124,7 @@ export class RaftCore {
 
   /** The size of all entries in the log. */
   get logBytes(): number {
-    const { log } = this.#state;
-    return log.bytesBetween(log.baseIndex + 1, log.lastIndex);
+    return this.#state.log.sizes.bytes;
   }
 
   /** Returns the size of the entries from `firstIndex` to `lastIndex`, which are in the log. */

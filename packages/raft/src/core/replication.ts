@@ -92,7 +92,7 @@ export class Replication {
       return peer.next - 1;
     }
     const window = options.maxInflightBytes - peer.inflights.bytes;
-    const lastIndex = log.lastWithin(peer.next, Math.min(window, options.maxAppendBytes));
+    const lastIndex = log.sizes.lastWithin(peer.next, Math.min(window, options.maxAppendBytes));
     if (lastIndex >= peer.next) return lastIndex;
     const fitsAlone = log.bytesBetween(peer.next, peer.next) <= window;
     return fitsAlone || peer.inflights.count === 0 ? peer.next : lastIndex;

@@ -40,27 +40,30 @@ export class AppendSender {
     return this.#lastDelayed.size > 0;
   }
 
-  send(message: AppendRequest): void {
+  /** Returns false for a request whose entries are outdated, which is not sent. */
+  send(message: AppendRequest): boolean {
+    if (message.lastIndex > message.previousIndex && !this.#isCurrent(message)) return false;
     const previous = this.#lastDelayed.get(message.to);
     if (previous !== undefined) {
       this.#sendLater(
         message,
         previous.then(() => {
-          const entries = this.#read(message);
+          const entries = this.#isCurrent(message) ? this.#read(message) : undefined;
           // The log could reuse their memory before the next callback sends them.
           if (entries !== undefined && !(entries instanceof Promise)) keepLarge(entries);
           return entries;
         }),
       );
-      return;
+      return true;
     }
     const entries = this.#read(message);
     if (entries instanceof Promise) this.#sendLater(message, entries);
     else this.#transport.send(message, entries);
+    return true;
   }
 
   #read(message: AppendRequest): Uint8Array | undefined | Promise<Uint8Array | undefined> {
-    if (message.lastIndex === message.previousIndex || !this.#isCurrent(message)) return undefined;
+    if (message.lastIndex === message.previousIndex) return undefined;
     return this.#log.read(message.previousIndex + 1, message.lastIndex);
   }
 

@@ -53,6 +53,11 @@ export class CoreRunner {
     return this.#clock.now() - this.#busyTime.heldUpMs;
   }
 
+  /** The `callTime` of the last event. */
+  get stepTime(): number {
+    return this.now - this.#told.heldUpMs;
+  }
+
   /** See `RaftNode.hasLease`. */
   hasLease(): boolean {
     if (!this.#core.hasLease(this.#clock.now())) return false;

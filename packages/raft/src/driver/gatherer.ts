@@ -28,7 +28,7 @@ interface GathererComponents {
   readonly rotation: Pick<FollowerRotation, 'isChosen' | 'mayWait'>;
   readonly sender: { send(request: AppendRequest): void };
   /** These callbacks send a message that may have been held back, unless it has become outdated. */
-  readonly sendAppend: (request: AppendRequest) => void;
+  readonly sendAppend: (request: AppendRequest, now: number) => void;
   readonly sendHeartbeat: (heartbeat: Heartbeat) => void;
 }
 
@@ -72,7 +72,7 @@ export class Gatherer {
       held?.term === request.term &&
       held.lastIndex === request.previousIndex &&
       line.bytes + bytes <= this.#mostBytes(line.isPaced || isSpare);
-    if (!canJoin) line.release(now);
+    if (held !== undefined && !canJoin) line.release(now);
     line.held = canJoin
       ? { ...request, previousIndex: held.previousIndex, previousTerm: held.previousTerm }
       : request;
@@ -136,7 +136,11 @@ export class Gatherer {
     return Math.min(isSpare ? SPARE_BYTES : ENOUGH_BYTES, this.#maxBytes);
   }
 
-  #lineOf<M>(lines: Map<NodeId, Line<M>>, id: NodeId, send: (message: M) => void): Line<M> {
+  #lineOf<M>(
+    lines: Map<NodeId, Line<M>>,
+    id: NodeId,
+    send: (message: M, now: number) => void,
+  ): Line<M> {
     let line = lines.get(id);
     if (line === undefined) {
       line = new Line(this.#components.clock, this.#intervalMs, send);
@@ -155,11 +159,11 @@ class Line<M> {
   isPaced = false;
   readonly #clock: Clock;
   readonly #intervalMs: number;
-  readonly #send: (message: M) => void;
+  readonly #send: (message: M, now: number) => void;
   #dueAt = Number.NEGATIVE_INFINITY;
   #hasTimer = false;
 
-  constructor(clock: Clock, intervalMs: number, send: (message: M) => void) {
+  constructor(clock: Clock, intervalMs: number, send: (message: M, now: number) => void) {
     this.#clock = clock;
     this.#intervalMs = intervalMs;
     this.#send = send;
@@ -182,7 +186,7 @@ class Line<M> {
     this.batches = 0;
     this.isPaced = false;
     this.#dueAt = now + this.#intervalMs;
-    this.#send(held);
+    this.#send(held, now);
   }
 
   pace(now: number): void {

@@ -50,7 +50,7 @@ export class PendingChange {
    * replaced the new configuration, so that the old one is in force again.
    */
   stepped(core: Pick<RaftCore, 'configuration' | 'commit' | 'role' | 'term'>): void {
-    if (!this.#call.isPending || this.#term === 0) return;
+    if (this.#term === 0 || !this.#call.isPending) return;
     const { index, configuration } = core.configuration!;
     const isComplete = configuration.outgoing === undefined && index <= core.commit;
     if (isComplete && core.term === this.#term) this.#call.end(undefined, index);

@@ -1,4 +1,4 @@
-import { DleError } from '@dle/common';
+import { type Clock, DleError } from '@dle/common';
 import { RaftCore } from '../core/raft-core.js';
 import type {
   AppendRequest,
@@ -43,6 +43,7 @@ export class RaftNode<P extends Proposal> {
   readonly core: Omit<RaftCore, 'step'>;
   readonly #components: RaftNodeComponents<P>;
   readonly #config: RaftConfig;
+  readonly #clock: Clock;
   readonly #core: RaftCore;
   readonly #runner: CoreRunner;
   readonly #gatherer: Gatherer;
@@ -100,12 +101,13 @@ export class RaftNode<P extends Proposal> {
     this.#components = components;
     this.#config = config;
     const { clock, random, log, transport, stateMachine, snapshots } = components;
+    this.#clock = clock;
     const core = new RaftCore({ random }, config, recovered, clock.now());
     this.core = this.#core = core;
     if (snapshots !== undefined) {
       this.#purger = new LogPurger(core, stateMachine, config.logRetentionBytes);
       this.#snapshots = new SnapshotTransfers({ ...components, snapshots, core }, (peer, index) =>
-        this.#runner.step({ type: 'snapshotEnded', now: this.#now(), peer, index }),
+        this.#runner.step({ type: 'snapshotEnded', now: this.#clock.now(), peer, index }),
       );
     } else if (core.baseIndex > 0) {
       const message = `a log that starts after entry ${core.baseIndex} needs a SnapshotTransfer`;
@@ -136,10 +138,8 @@ export class RaftNode<P extends Proposal> {
         spares: this.#spares,
         rotation: this.#rotation,
         sender,
-        sendAppend: (request) => {
-          if (!isCurrent(request)) return;
-          this.#rotation.sent(request, clock.now());
-          sender.send(request);
+        sendAppend: (request, now) => {
+          if (sender.send(request)) this.#rotation.sent(request, now);
         },
         sendHeartbeat: (heartbeat) => {
           if (this.#leadsIn(heartbeat.term)) transport.send(heartbeat);
@@ -169,7 +169,7 @@ export class RaftNode<P extends Proposal> {
     log.listen(this.#onFlushed.bind(this), this.#fail.bind(this));
     this.#applier.applyUpTo(recovered.commit);
     // The only voter of a cluster becomes leader at once.
-    this.#runner.step({ type: 'tick', now: this.#now() });
+    this.#runner.step({ type: 'tick', now: this.#clock.now() });
   }
 
   /** Whether this node leads. A node that has stopped or failed does not. */
@@ -266,7 +266,7 @@ export class RaftNode<P extends Proposal> {
   receive(message: Message, entryBytes?: Uint8Array): void {
     if (this.#stopped !== undefined) return;
     if (entryBytes === undefined || entryBytes.length === 0) {
-      const now = this.#now();
+      const now = this.#clock.now();
       if (this.#isLeading) {
         this.#spares.note(message, now);
         this.#rotation.note(message);
@@ -277,7 +277,7 @@ export class RaftNode<P extends Proposal> {
     }
     const entries = this.#space.receive(message, entryBytes);
     if (entries === undefined) this.#fullLog.onRefusal();
-    else this.#runner.step({ type: 'message', now: this.#now(), message, entries });
+    else this.#runner.step({ type: 'message', now: this.#clock.now(), message, entries });
   }
 
   /**
@@ -302,7 +302,7 @@ export class RaftNode<P extends Proposal> {
     }
     this.#runner.runSoon(() => {
       this.#calls.change.submitted(this.#core);
-      this.#runner.step({ type: 'changeMembers', now: this.#now(), change });
+      this.#runner.step({ type: 'changeMembers', now: this.#clock.now(), change });
     });
   }
 
@@ -337,7 +337,7 @@ export class RaftNode<P extends Proposal> {
     this.#runner.runSoon(() =>
       this.#runner.step({
         type: 'transfer',
-        now: this.#now(),
+        now: this.#clock.now(),
         target: target ?? this.#successor(),
         drains: options?.drains === true,
       }),
@@ -352,7 +352,7 @@ export class RaftNode<P extends Proposal> {
    */
   resign(): void {
     if (this.#leaderError() !== undefined) return;
-    this.#runner.runSoon(() => this.#runner.step({ type: 'resign', now: this.#now() }));
+    this.#runner.runSoon(() => this.#runner.step({ type: 'resign', now: this.#clock.now() }));
   }
 
   /**
@@ -369,12 +369,14 @@ export class RaftNode<P extends Proposal> {
    * A failover meanwhile takes that much longer, so end the pause with 0.
    */
   announcePause(pauseMs: number): void {
-    this.#runner.runSoon(() => this.#runner.step({ type: 'pause', now: this.#now(), pauseMs }));
+    this.#runner.runSoon(() =>
+      this.#runner.step({ type: 'pause', now: this.#clock.now(), pauseMs }),
+    );
   }
 
   /** Starts an election now, unless a leader is alive. */
   campaign(): void {
-    this.#runner.runSoon(() => this.#runner.step({ type: 'campaign', now: this.#now() }));
+    this.#runner.runSoon(() => this.#runner.step({ type: 'campaign', now: this.#clock.now() }));
   }
 
   /**
@@ -383,10 +385,6 @@ export class RaftNode<P extends Proposal> {
    */
   stop(reason?: DleError): void {
     this.#end(reason ?? new DleError('DLE_CLOSED', 'the node is stopping', { retryable: true }));
-  }
-
-  #now(): number {
-    return this.#components.clock.now();
   }
 
   /** Returns the error for calls that only a leader can answer, if this node does not lead. */
@@ -409,7 +407,9 @@ export class RaftNode<P extends Proposal> {
     const error = this.#backlogError(this.#calls.transfer.maxBacklogMs);
     if (error === undefined) return;
     this.#calls.transfer.fail(error);
-    this.#runner.runSoon(() => this.#runner.step({ type: 'cancelTransfer', now: this.#now() }));
+    this.#runner.runSoon(() =>
+      this.#runner.step({ type: 'cancelTransfer', now: this.#clock.now() }),
+    );
   }
 
   #isCurrent({ term, previousIndex }: AppendRequest): boolean {
@@ -449,13 +449,13 @@ export class RaftNode<P extends Proposal> {
       event.type === 'flushed' || event.type === 'tick' || this.#space.refusal !== undefined;
     const purgeable = mayBeDue ? this.#purger?.due(this.#space) : undefined;
     if (purgeable !== undefined) {
-      this.#runner.step({ type: 'purge', now: this.#now(), index: purgeable });
+      this.#runner.step({ type: 'purge', now: this.#clock.now(), index: purgeable });
     }
     if (event.type !== 'tick') return;
-    const { callTime } = this.#runner;
-    this.#calls.expire(callTime - this.#config.requestTimeoutMs);
+    const { stepTime } = this.#runner;
+    this.#calls.expire(stepTime - this.#config.requestTimeoutMs);
     this.#cancelSlowTransfer();
-    if (!this.#readWatchdog.tick(callTime)) return;
+    if (!this.#readWatchdog.tick(stepTime)) return;
     const { diskTimeoutMs } = this.#config;
     this.#components.logger.warn(
       { diskTimeoutMs },
@@ -476,7 +476,7 @@ export class RaftNode<P extends Proposal> {
       case 'appendProposed':
         this.#writer.write(
           effect,
-          this.#calls.proposals.accepted(effect.firstIndex, this.#runner.callTime),
+          this.#calls.proposals.accepted(effect.firstIndex, this.#runner.stepTime),
         );
         break;
       case 'proposalRefused':
@@ -497,7 +497,7 @@ export class RaftNode<P extends Proposal> {
         else this.#applier.applySoon(effect.index);
         break;
       case 'readable':
-        this.#calls.reads.confirmed(effect.ids, effect.index, this.#runner.callTime);
+        this.#calls.reads.confirmed(effect.ids, effect.index, this.#runner.stepTime);
         this.#calls.reads.applied(this.#components.stateMachine.appliedIndex);
         break;
       case 'sendSnapshot':
@@ -542,7 +542,7 @@ export class RaftNode<P extends Proposal> {
 
   #onFlushed(ticket: number): void {
     if (this.#stopped !== undefined) return;
-    const now = this.#now();
+    const now = this.#clock.now();
     if (this.#gatherer.flushed(now)) this.#components.transport.flush?.();
     const write = this.#writer.flushed(ticket);
     if (write !== undefined) this.#runner.step({ type: 'flushed', now, write });
@@ -562,7 +562,7 @@ export class RaftNode<P extends Proposal> {
 
   #resignAfterFailure(): readonly CoreEffect[] {
     try {
-      return this.#core.step({ type: 'resign', now: this.#now() });
+      return this.#core.step({ type: 'resign', now: this.#clock.now() });
     } catch {
       // The core is broken, and its first error is the one to report.
       return [];

@@ -123,7 +123,7 @@ export class CallsByIndex {
     this.#head++;
     // Under constant load the list never becomes empty, so answered batches are removed here.
     if (this.#head * 2 > this.#batches.length) {
-      this.#batches.splice(0, this.#head);
+      this.#batches = this.#batches.slice(this.#head);
       this.#head = 0;
     }
     return this.#batches[this.#head];

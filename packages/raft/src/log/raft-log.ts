@@ -252,7 +252,7 @@ export class RaftLog implements LogPort<LogProposal> {
       configurations: [],
       continued: [],
     };
-    for (const index of this.#log.opaqueIndexes()) {
+    for (const index of this.#log.entries.opaqueIndexes) {
       if (index <= base || this.#log.entries.onlyBeginsTerm(index)) continue;
       const { configurations, continued } = new LogBatch(await this.#log.read(index, index));
       marks.configurations.push(...configurations);

@@ -118,7 +118,9 @@ export class Compactor {
       this.touch();
     });
     components.log.onSealed(() => this.#sealedSegments++);
-    components.log.onFlushed(() => this.touch());
+    components.log.onFlushed(() => {
+      if (this.#due === Number.POSITIVE_INFINITY) this.touch();
+    });
     this.touch();
   }
 

@@ -76,7 +76,8 @@ export class SegmentMaps {
   readonly #live: LiveBytes;
   readonly #segmentSize: number;
   #memoryBytes: number | undefined;
-  #isRandom = false;
+  /** Whether the store is too large for the page cache. */
+  isRandom = false;
   /** Mapped bytes of each slot; 0 if the segment cannot be mapped. */
   readonly #sizes: (number | undefined)[] = [];
   /** The buffers by slot and window. */
@@ -119,11 +120,6 @@ export class SegmentMaps {
     if (size <= (mapped ?? 0)) return false;
     if (mapped === undefined) this.#count++;
     return this.#map(slot, file, size);
-  }
-
-  /** Whether the store is too large for the page cache. */
-  get isRandom(): boolean {
-    return this.#isRandom;
   }
 
   /** Whether the segment at `slot` is mapped. */
@@ -249,8 +245,8 @@ export class SegmentMaps {
   #advise(slot: number): void {
     this.#memoryBytes ??= memoryBytes();
     const isRandom = this.#live.total > this.#memoryBytes * PART_OF_MEMORY;
-    if (isRandom !== this.#isRandom) {
-      this.#isRandom = isRandom;
+    if (isRandom !== this.isRandom) {
+      this.isRandom = isRandom;
       for (const each of this.#sizes.keys()) this.#lookup.setRandom(each, isRandom);
     } else if (isRandom) this.#lookup.setRandom(slot, true);
   }

@@ -24,6 +24,8 @@ const INITIAL_BYTES = 1_024;
  * drops the whole unfinished entry.
  */
 export class EntryBatchBuilder {
+  /** Number of finished entries. */
+  count = 0;
   readonly #firstIndex: number;
   readonly #term: number;
   readonly #limits: EntryLimits;
@@ -55,11 +57,6 @@ export class EntryBatchBuilder {
     this.#limits = limits;
     this.#bytes = buffer;
     this.#view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength);
-  }
-
-  /** Number of finished entries. */
-  get count(): number {
-    return this.#starts.length - 1;
   }
 
   /** The memory that holds the records. Adding a record can move them to a larger buffer. */
@@ -128,7 +125,7 @@ export class EntryBatchBuilder {
   endEntry(): void {
     assert(this.#recordsInEntry > 0, 'an entry has at least one record');
     this.#endRecord(FLAG_LAST_OF_ENTRY);
-    this.#starts.push(this.#length);
+    this.count = this.#starts.push(this.#length) - 1;
     this.#recordsInEntry = 0;
   }
 
@@ -187,7 +184,13 @@ export class EntryBatchBuilder {
   ): number {
     const offset = this.#length;
     const end = offset + recordBytes(keyLength, valueLength);
-    this.#checkLimits(end);
+    const { records, batchBytes } = this.#limits;
+    if (this.#recordsInEntry === records) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${records} records in one entry`);
+    }
+    if (end > batchBytes) {
+      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${batchBytes} bytes in one batch`);
+    }
     if (end > this.#bytes.length) this.#grow(end);
     if (this.#recordsInEntry > 0) this.#endRecord(0);
     writeRecord(this.#view, offset, {
@@ -211,16 +214,6 @@ export class EntryBatchBuilder {
     const at = this.#lastRecord;
     if (this.#native === undefined) sealRecord(this.#bytes, this.#view, at, flags);
     else setFlags(this.#view, at, flags);
-  }
-
-  #checkLimits(end: number): void {
-    const { records, batchBytes } = this.#limits;
-    if (this.#recordsInEntry === records) {
-      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${records} records in one entry`);
-    }
-    if (end > batchBytes) {
-      throw new DleError('DLE_INVALID_ARGUMENT', `more than ${batchBytes} bytes in one batch`);
-    }
   }
 
   #grow(needed: number): void {

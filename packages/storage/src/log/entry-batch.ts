@@ -63,7 +63,10 @@ export class EntryBatch {
 
   /** Returns the size of the entry at `index` in bytes, with headers and padding. */
   bytesAt(index: number): number {
-    return this.offsetAt(index + 1) - this.offsetAt(index);
+    const place = index - this.firstIndex;
+    if (!(place >= 0 && place < this.count))
+      throw failedAssertion('the entry is not in this batch');
+    return this.#starts[place + 1]! - this.#starts[place]!;
   }
 
   /**
@@ -109,6 +112,7 @@ export class EntryBatch {
     const first = batches[0];
     assert(first !== undefined, 'there are no batches to join');
     if (batches.length === 1) return first;
+
     const starts: number[] = [];
     let length = 0;
     let next = first.firstIndex;

@@ -1,3 +1,4 @@
+import { DleError } from '@dle/common';
 import { assert, failedAssertion } from '@dle/common/internal';
 import type { DeadExtent } from './dead-extents.js';
 import type { EntryBatch } from './entry-batch.js';
@@ -6,7 +7,9 @@ import type { EntryBatch } from './entry-batch.js';
  * Entries in one chunk. Memory is allocated and freed in pieces of 48 KiB, without copies and
  * without an object for each entry.
  */
-const CHUNK_ENTRIES = 4_096;
+const CHUNK_BITS = 12;
+const CHUNK_ENTRIES = 1 << CHUNK_BITS;
+const PLACE_MASK = CHUNK_ENTRIES - 1;
 const FIELDS = 3;
 
 /** Position, size and term of each entry in the log. */
@@ -17,54 +20,49 @@ export class EntryTable {
   readonly #bytesBefore: number[] = [];
   /** Total size of all entries since the table was created. */
   #bytes = 0;
-  /** Number of the first chunk in memory. Chunk n begins at the index n * CHUNK_ENTRIES. */
-  #firstChunk = 0;
+  /** The index at which the first chunk in memory begins. */
+  #start = 1;
   firstIndex = 1;
   lastIndex = 0;
-  #opaque: number[] = [];
-
   /** Indexes of the entries with an opaque record, in order. */
-  get opaqueIndexes(): readonly number[] {
-    return this.#opaque;
-  }
+  opaqueIndexes: number[] = [];
 
   /**
    * Adds the entries from `from` to `to` of `batch`, which are adjacent in `segment` from `offset`
    * on.
    */
-  add(batch: EntryBatch, from: number, to: number, segment: number, offset: number): void {
+  place(batch: EntryBatch, from: number, to: number, segment: number, offset: number): void {
     if (from !== this.lastIndex + 1) throw failedAssertion(`entry ${from} after ${this.lastIndex}`);
     if (!(segment <= 0xffff_ffff)) throw failedAssertion(`segment ${segment}`);
-    const begin = batch.offsetAt(from);
-    let at = begin;
+    let at = offset;
     for (let index = from; index <= to; index++) {
-      const chunk = this.#chunkFor(index, at - begin);
-      const place = placeOf(index);
-      const next = batch.offsetAt(index + 1);
-      chunk[place] = segment;
-      chunk[place + 1] = offset + (at - begin);
-      chunk[place + 2] = next - at;
-      at = next;
+      const bytes = batch.bytesAt(index);
+      this.#put(index, segment, at, bytes);
+      at += bytes;
     }
-    this.#bytes += at - begin;
-    this.#addTerms(batch, from, to);
+    // Terms never decrease, so the entries after the first one of the last term have that term.
+    const last = batch.termAt(to);
+    for (let index = from; this.#terms.last !== last; index++) {
+      this.#terms.add(index, batch.termAt(index));
+    }
     for (const index of batch.opaqueIndexes) {
-      if (index >= from && index <= to) this.#opaque.push(index);
+      if (index >= from && index <= to) this.opaqueIndexes.push(index);
     }
     this.lastIndex = to;
   }
 
   /** Adds the next entry. */
-  push(segment: number, offset: number, bytes: number, term: number, isOpaque: boolean): void {
+  protected push(
+    segment: number,
+    offset: number,
+    bytes: number,
+    term: number,
+    isOpaque: boolean,
+  ): void {
     const index = ++this.lastIndex;
-    const chunk = this.#chunkFor(index, 0);
-    const place = placeOf(index);
-    chunk[place] = segment;
-    chunk[place + 1] = offset;
-    chunk[place + 2] = bytes;
-    this.#bytes += bytes;
+    this.#put(index, segment, offset, bytes);
     this.#terms.add(index, term);
-    if (isOpaque) this.#opaque.push(index);
+    if (isOpaque) this.opaqueIndexes.push(index);
   }
 
   /**
@@ -75,43 +73,44 @@ export class EntryTable {
     if (!(index >= this.lastIndex)) throw failedAssertion(`entry ${index} after ${this.lastIndex}`);
     this.lastIndex = index;
     this.firstIndex = index + 1;
-    this.#firstChunk = chunkOf(index + 1);
+    this.#start = index + 1;
     this.#chunks.length = 0;
     this.#bytesBefore.length = 0;
-    this.#opaque = [];
+    this.opaqueIndexes = [];
     this.#terms.add(index, term);
   }
 
   /** Removes the entries from `index` on, because others replace them. */
-  truncate(index: number): void {
+  protected removeFrom(index: number): void {
     assert(index >= this.firstIndex && index <= this.lastIndex, `truncated at ${index}`);
     this.#terms.truncate(index);
-    while (this.#opaque.length > 0 && this.#opaque.at(-1)! >= index) this.#opaque.pop();
+    while (this.opaqueIndexes.length > 0 && this.opaqueIndexes.at(-1)! >= index)
+      this.opaqueIndexes.pop();
     this.#bytes -= this.bytesFrom(index);
     this.lastIndex = index - 1;
-    this.#chunks.length = Math.max(0, chunkOf(this.lastIndex) - this.#firstChunk + 1);
+    this.#chunks.length = Math.ceil((index - this.#start) / CHUNK_ENTRIES);
     this.#bytesBefore.length = this.#chunks.length;
   }
 
   /** Removes the entries below `index`. The term of the last of them stays known. */
   releaseBelow(index: number): void {
-    assert(index <= this.lastIndex + 1, `released below ${index}`);
+    if (index > this.lastIndex + 1) throw this.notInLog(index, index - 1);
     if (index <= this.firstIndex) return;
     this.firstIndex = index;
     this.#terms.releaseBelow(index - 1);
-    const keep = this.#opaque.findIndex((opaque) => opaque >= index);
-    if (this.#opaque.length > 0) this.#opaque = keep < 0 ? [] : this.#opaque.slice(keep);
-    const chunk = chunkOf(index);
-    if (chunk === this.#firstChunk) return;
-    this.#chunks.splice(0, chunk - this.#firstChunk);
-    this.#bytesBefore.splice(0, chunk - this.#firstChunk);
-    this.#firstChunk = chunk;
+    const keep = this.opaqueIndexes.findIndex((opaque) => opaque >= index);
+    if (this.opaqueIndexes.length > 0)
+      this.opaqueIndexes = keep < 0 ? [] : this.opaqueIndexes.slice(keep);
+    const chunks = (index - this.#start) >>> CHUNK_BITS;
+    if (chunks === 0) return;
+    this.#chunks.splice(0, chunks);
+    this.#bytesBefore.splice(0, chunks);
+    this.#start += chunks * CHUNK_ENTRIES;
   }
 
   /** Returns 0 for index 0. Requires `firstIndex - 1 <= index`. */
   termAt(index: number): number {
-    if (!(index >= this.firstIndex - 1 && index <= this.lastIndex))
-      throw failedAssertion('the entry is not in the log');
+    if (!(index >= this.firstIndex - 1 && index <= this.lastIndex)) throw this.notInLog(index);
     return this.#terms.termAt(index);
   }
 
@@ -129,12 +128,11 @@ export class EntryTable {
 
   /** Returns the total size of the entries from `index` on. */
   bytesFrom(index: number): number {
-    if (!(index >= this.firstIndex && index <= this.lastIndex + 1))
-      throw failedAssertion('the entry is not in the log');
+    if (!(index >= this.firstIndex && index <= this.lastIndex + 1)) throw this.notInLog(index);
     if (index > this.lastIndex) return 0;
-    const number = chunkOf(index) - this.#firstChunk;
+    const number = (index - this.#start) >>> CHUNK_BITS;
     const chunk = this.#chunks[number]!;
-    const end = placeOf(index);
+    const end = ((index - this.#start) & PLACE_MASK) * FIELDS;
     // Most calls are about the last few entries, so it is shorter to add up from the end.
     const last = end + (this.lastIndex - index) * FIELDS;
     if (last < Math.min(2 * end, chunk.length)) {
@@ -145,7 +143,6 @@ export class EntryTable {
       return bytes;
     }
     let before = this.#bytesBefore[number]!;
-    // If the first entry of the table lies in the middle of a chunk, the sizes before it are zero.
     for (let place = 2; place < end; place += FIELDS) before += chunk[place]!;
     return this.#bytes - before;
   }
@@ -164,58 +161,45 @@ export class EntryTable {
     return extents;
   }
 
+  protected notInLog(from: number, to: number = from): DleError {
+    const held = `${this.firstIndex} to ${this.lastIndex}`;
+    const message = `cannot read entries ${from} to ${to}: the log holds ${held}`;
+    return new DleError('DLE_INVALID_ARGUMENT', message);
+  }
+
   #field(index: number, field: number): number {
-    if (!(index >= this.firstIndex && index <= this.lastIndex))
-      throw failedAssertion('the entry is not in the log');
-    return this.#chunks[chunkOf(index) - this.#firstChunk]![placeOf(index) + field]!;
+    if (!(index >= this.firstIndex && index <= this.lastIndex)) throw this.notInLog(index);
+    const at = index - this.#start;
+    return this.#chunks[at >>> CHUNK_BITS]![(at & PLACE_MASK) * FIELDS + field]!;
   }
 
-  #addTerms(batch: EntryBatch, from: number, to: number): void {
-    const last = batch.termAt(to);
-    // Terms never decrease. So all entries have the same term if the first and the last have.
-    for (let index = from; ; index++) {
-      const term = batch.termAt(index);
-      this.#terms.add(index, term);
-      if (term === last) return;
+  #put(index: number, segment: number, offset: number, bytes: number): void {
+    const at = index - this.#start;
+    const number = at >>> CHUNK_BITS;
+    if (number === this.#chunks.length) {
+      this.#chunks.push(new Uint32Array(CHUNK_ENTRIES * FIELDS));
+      this.#bytesBefore.push(this.#bytes);
     }
+    const chunk = this.#chunks[number]!;
+    const place = (at & PLACE_MASK) * FIELDS;
+    chunk[place] = segment;
+    chunk[place + 1] = offset;
+    chunk[place + 2] = bytes;
+    this.#bytes += bytes;
   }
-
-  /**
-   * Returns the chunk for `index`, and creates it if needed. `before` is the size of the entries
-   * that the current `add` has placed before `index`.
-   */
-  #chunkFor(index: number, before: number): Uint32Array {
-    const place = chunkOf(index) - this.#firstChunk;
-    let chunk = this.#chunks[place];
-    if (chunk === undefined) {
-      chunk = new Uint32Array(CHUNK_ENTRIES * FIELDS);
-      this.#chunks[place] = chunk;
-      this.#bytesBefore[place] = this.#bytes + before;
-    }
-    return chunk;
-  }
-}
-
-function chunkOf(index: number): number {
-  return Math.floor(index / CHUNK_ENTRIES);
-}
-
-/**
- * Returns the position of an entry's first field in its chunk. `%` is slow for indexes that are
- * floats.
- */
-function placeOf(index: number): number {
-  return (index & (CHUNK_ENTRIES - 1)) * FIELDS;
 }
 
 /** The terms of consecutive entries. Terms never decrease, so one index per term is enough. */
 class EntryTerms {
+  /** The term of the newest entry. */
+  last: number | undefined;
   readonly #firstIndexes: number[] = [];
   readonly #terms: number[] = [];
 
   /** The entries from `index` on have `term`, until the next call. */
   add(index: number, term: number): void {
-    if (this.#terms.at(-1) === term) return;
+    if (this.last === term) return;
+    this.last = term;
     this.#firstIndexes.push(index);
     this.#terms.push(term);
   }
@@ -226,6 +210,7 @@ class EntryTerms {
       this.#firstIndexes.pop();
       this.#terms.pop();
     }
+    this.last = this.#terms.at(-1);
   }
 
   /** Forgets the terms that end before `index`. */

@@ -17,8 +17,11 @@ export interface IdleFramesOptions {
  */
 export class IdleFrames {
   readonly #writer: LogWriter;
-  readonly #commit: () => number;
-  readonly #timer: IdleTimer;
+  readonly #entries: { readonly commit: number };
+  readonly #clock: Clock;
+  readonly #idleMs: number;
+  #touchedAt = 0;
+  #cancelTimer: (() => void) | undefined;
   /** The state that the last idle frame recorded. */
   #recorded: { readonly sequence: number; readonly commit: number; readonly clean: boolean };
   #isStopped = false;
@@ -27,15 +30,17 @@ export class IdleFrames {
     components: {
       readonly clock: Clock;
       readonly writer: LogWriter;
-      readonly commit: () => number;
+      readonly entries: { readonly commit: number };
     },
     { idleFlushMs, closedWith }: IdleFramesOptions,
   ) {
-    const { clock, writer, commit } = components;
+    const { clock, writer, entries } = components;
     this.#writer = writer;
-    this.#commit = commit;
-    this.#recorded = { sequence: closedWith, commit: commit(), clean: closedWith > 0 };
-    this.#timer = new IdleTimer(clock, idleFlushMs, () => this.#becomeIdle());
+    this.#entries = entries;
+    this.#clock = clock;
+    this.#idleMs = idleFlushMs;
+    this.#recorded = { sequence: closedWith, commit: entries.commit, clean: closedWith > 0 };
+
     writer.onFlushed.add((sequence) => {
       this.#followSealed(sequence);
       if (sequence === this.#recorded.sequence) this.#settle();
@@ -45,7 +50,7 @@ export class IdleFrames {
   /** Whether the last frame of the log is an idle frame, and nothing has changed since. */
   get areUpToDate(): boolean {
     const { sequence, commit } = this.#recorded;
-    return sequence === this.#writer.accepted && commit === this.#commit();
+    return sequence === this.#writer.accepted && commit === this.#entries.commit;
   }
 
   /** Whether the log already ends with the frame of a clean close. */
@@ -53,23 +58,33 @@ export class IdleFrames {
     return this.areUpToDate && this.#recorded.clean;
   }
 
-  /** Restarts the idle timer after a write or a new commit index. */
+  /** Restarts the idle time after a write or a new commit index. A running timer stays. */
   touch(): void {
-    this.#timer.touch();
+    if (this.#isStopped) return;
+    this.#touchedAt = quickNow(this.#clock);
+    this.#cancelTimer ??= this.#clock.setTimer(this.#expire, this.#idleMs);
   }
 
   /** Stops the automatic idle frames. `append` still works. */
   stop(): void {
     this.#isStopped = true;
-    this.#timer.stop();
+    this.#cancelTimer?.();
   }
 
   /** Appends an idle frame. `clean` marks a clean close. Throws `DLE_DISK_FULL`. */
   append(clean: boolean): void {
     const behind = clean ? SpaceBehind.cleanClose : SpaceBehind.idle;
     this.#writer.accept({ ...ownFrame(EMPTY_BYTES, behind), clean });
-    this.#recorded = { sequence: this.#writer.accepted, commit: this.#commit(), clean };
+    this.#recorded = { sequence: this.#writer.accepted, commit: this.#entries.commit, clean };
   }
+
+  readonly #expire = (): void => {
+    const left = this.#touchedAt + this.#idleMs - quickNow(this.#clock);
+    // A timer can fire a fraction of a millisecond early, so the next one waits at least 1 ms.
+    this.#cancelTimer =
+      left > 0 ? this.#clock.setTimer(this.#expire, Math.max(1, left)) : undefined;
+    if (left <= 0) this.#becomeIdle();
+  };
 
   #becomeIdle(): void {
     const { accepted, flushed, failure, space } = this.#writer;
@@ -106,44 +121,5 @@ export class IdleFrames {
       // The error is ignored: the idle frame can wait, and the next write reports the same problem.
       if (!isDleError(thrown) || thrown.code === 'DLE_INTERNAL') throw thrown;
     }
-  }
-}
-
-/**
- * Calls back after a period without calls of `touch`. `touch` reads the clock and sets no new
- * timer.
- */
-export class IdleTimer {
-  readonly #clock: Clock;
-  readonly #delayMs: number;
-  readonly #callback: () => void;
-  #lastTouch = 0;
-  #cancel: (() => void) | undefined;
-  #stopped = false;
-
-  constructor(clock: Clock, delayMs: number, callback: () => void) {
-    this.#clock = clock;
-    this.#delayMs = delayMs;
-    this.#callback = callback;
-  }
-
-  touch(): void {
-    if (this.#stopped) return;
-    this.#lastTouch = quickNow(this.#clock);
-    this.#cancel ??= this.#clock.setTimer(() => this.#expire(), this.#delayMs);
-  }
-
-  stop(): void {
-    this.#stopped = true;
-    this.#cancel?.();
-    this.#cancel = undefined;
-  }
-
-  #expire(): void {
-    this.#cancel = undefined;
-    const left = this.#lastTouch + this.#delayMs - quickNow(this.#clock);
-    if (left <= 0) this.#callback();
-    // A timer can fire a fraction of a millisecond early, so the next one waits at least 1 ms.
-    else this.#cancel = this.#clock.setTimer(() => this.#expire(), Math.max(1, left));
   }
 }

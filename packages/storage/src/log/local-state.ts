@@ -17,7 +17,8 @@ import {
 /** The local state of a log: values of this node that are not replicated, by key. */
 export class LocalState {
   readonly #records = new Map<string, Uint8Array>();
-  #bytes = 0;
+  /** Size of all records in bytes. Each segment repeats them at its head. */
+  bytes = 0;
 
   get(key: string): Uint8Array | undefined {
     const record = this.#records.get(key);
@@ -32,14 +33,9 @@ export class LocalState {
     return new Map(Array.from(this.#records.keys(), (key) => [key, this.get(key)!]));
   }
 
-  /** Size of all records in bytes. Each segment repeats them at its head. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   /** Throws `DLE_INVALID_ARGUMENT` if the local state would be too large with this record. */
   checkSize(key: string, record: Uint8Array): void {
-    const bytes = this.#bytes - (this.#records.get(key)?.length ?? 0) + record.length;
+    const bytes = this.bytes - (this.#records.get(key)?.length ?? 0) + record.length;
     if (bytes > MAX_LOCAL_STATE_BYTES) {
       const message = `${bytes} bytes of local state; at most ${MAX_LOCAL_STATE_BYTES} are allowed`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
@@ -47,7 +43,7 @@ export class LocalState {
   }
 
   set(key: string, record: Uint8Array): void {
-    this.#bytes += record.length - (this.#records.get(key)?.length ?? 0);
+    this.bytes += record.length - (this.#records.get(key)?.length ?? 0);
     this.#records.set(key, record);
   }
 

@@ -1,4 +1,3 @@
-import { DleError } from '@dle/common';
 import { keepLarge } from '@dle/common/internal';
 import { DeadExtents } from './dead-extents.js';
 import { EntryBatch } from './entry-batch.js';
@@ -19,36 +18,20 @@ export interface Span {
 }
 
 /** The entries of a log: their positions and terms, and the newest entries in memory. */
-export class LogEntries {
+export class LogEntries extends EntryTable {
   /** Positions of replaced entries. */
   readonly dead: DeadExtents = new DeadExtents();
   /** The cache prefers the entries after this one. Infinite if nothing applies the entries. */
   appliedIndex: number = Number.POSITIVE_INFINITY;
-  readonly #table = new EntryTable();
+  /** The highest known commit index. `commit <= lastIndex`. */
+  commit = 0;
   readonly #reader: LogReader;
   readonly #cache: TailCache;
-  #commit = 0;
 
   constructor(files: SegmentFiles, tailCacheBytes: number) {
-    this.#reader = new LogReader(files, this.#table);
+    super();
+    this.#reader = new LogReader(files, this);
     this.#cache = new TailCache(tailCacheBytes);
-  }
-
-  get firstIndex(): number {
-    return this.#table.firstIndex;
-  }
-
-  get lastIndex(): number {
-    return this.#table.lastIndex;
-  }
-
-  /** The highest known commit index. `commit <= lastIndex`. */
-  get commit(): number {
-    return this.#commit;
-  }
-
-  get opaqueIndexes(): readonly number[] {
-    return this.#table.opaqueIndexes;
   }
 
   /**
@@ -74,35 +57,6 @@ export class LogEntries {
     return opaqueIndexes.length >= MANY_RUNS && opaqueIndexes.filter(isRun).length >= MANY_RUNS;
   }
 
-  termAt(index: number): number {
-    this.#checkRange(
-      index,
-      Math.max(index, this.#table.firstIndex - 1),
-      this.#table.firstIndex - 1,
-    );
-    return this.#table.termAt(index);
-  }
-
-  bytesAt(index: number): number {
-    this.#checkRange(index, index, this.#table.firstIndex);
-    return this.#table.bytesAt(index);
-  }
-
-  /** Returns the total size of the entries from `index` on. */
-  bytesFrom(index: number): number {
-    if (index !== this.#table.lastIndex + 1) this.#checkRange(index, index, this.#table.firstIndex);
-    return this.#table.bytesFrom(index);
-  }
-
-  segmentAt(index: number): number {
-    return this.#table.segmentAt(index);
-  }
-
-  /** Returns the offset of the first record of the entry at `index` in its segment. */
-  offsetAt(index: number): number {
-    return this.#table.offsetAt(index);
-  }
-
   /**
    * Makes the log the owner of appended memory from `takeLarge`, which it releases when the entries
    * are written and leave the cache. The caller must not use that memory again. A synchronous
@@ -119,27 +73,17 @@ export class LogEntries {
 
   /** Returns for each segment the part that holds entries from `from` to `to`. */
   spansOf(from: number, to: number): Span[] {
-    this.#checkRange(from, to, this.#table.firstIndex);
-    const table = this.#table;
+    this.#checkRange(from, to);
+
     const spans: Span[] = [];
     for (let index = from; index <= to; index++) {
-      const segment = table.segmentAt(index);
-      const offset = table.offsetAt(index);
+      const segment = this.segmentAt(index);
+      const offset = this.offsetAt(index);
       if (spans.at(-1)?.segment !== segment) spans.push({ segment, offset, bytes: 0 });
       const span = spans.at(-1)!;
-      span.bytes = offset + table.bytesAt(index) - span.offset;
+      span.bytes = offset + this.bytesAt(index) - span.offset;
     }
     return spans;
-  }
-
-  /** Continues after the entry `index`. The entries up to there were restored from checkpoints. */
-  resumeAfter(index: number, term: number): void {
-    this.#table.resumeAfter(index, term);
-  }
-
-  /** Stores the position of the entries from `from` to `to` of `batch`. */
-  place(batch: EntryBatch, from: number, to: number, segment: number, offset: number): void {
-    this.#table.add(batch, from, to, segment, offset);
   }
 
   /** Stores the position of the next entry, which recovery has not read. */
@@ -152,7 +96,7 @@ export class LogEntries {
   ): void {
     // The entries in the cache must be consecutive up to the last one.
     this.#cache.truncate(0);
-    this.#table.push(segment, offset, bytes, term, isOpaque);
+    this.push(segment, offset, bytes, term, isOpaque);
   }
 
   /** Keeps entries in memory. Copies them if they would keep a much larger buffer alive. */
@@ -169,13 +113,13 @@ export class LogEntries {
 
   /** Removes the entries from `index` on, which the frame `sequence` replaces. */
   truncate(index: number, sequence: number): void {
-    for (const extent of this.#table.extentsFrom(index)) this.dead.add(extent, sequence);
+    for (const extent of this.extentsFrom(index)) this.dead.add(extent, sequence);
     this.#cache.truncate(index);
-    this.#table.truncate(index);
+    this.removeFrom(index);
   }
 
   setCommit(index: number): void {
-    this.#commit = Math.max(this.#commit, index);
+    this.commit = Math.max(this.commit, index);
   }
 
   /**
@@ -183,14 +127,12 @@ export class LogEntries {
    */
   written(): void {
     this.#cache.trim(this.appliedIndex);
-    this.#cache.dropOld(Math.min(this.#commit, this.appliedIndex));
+    this.#cache.dropOld(Math.min(this.commit, this.appliedIndex));
   }
 
   /** Forgets the positions of the entries below `index`. */
-  releaseBelow(index: number): void {
-    if (index > this.#table.lastIndex + 1)
-      this.#checkRange(index, index - 1, this.#table.firstIndex);
-    this.#table.releaseBelow(index);
+  override releaseBelow(index: number): void {
+    super.releaseBelow(index);
     this.#cache.releaseBelow(index);
   }
 
@@ -215,7 +157,7 @@ export class LogEntries {
     to: number,
     visitor: (batch: EntryBatch, from: number, to: number) => void,
   ): void {
-    this.#checkRange(from, to, this.#table.firstIndex);
+    this.#checkRange(from, to);
     for (let index = from; index <= to;) {
       const batch = this.#cache.batchOf(index) ?? this.#reader.readSync(index, to);
       const last = Math.min(to, batch.lastIndex);
@@ -227,7 +169,7 @@ export class LogEntries {
   /** Reads one record of an entry, as `visit` reads all of them. */
   recordAt(place: RecordPlace): RecordView {
     const { index } = place;
-    this.#checkRange(index, index, this.#table.firstIndex);
+    this.#checkRange(index, index);
     const batch = this.#cache.batchOf(index);
     if (batch === undefined) return this.#reader.readRecord(place);
     keepLarge(batch.bytes);
@@ -237,7 +179,7 @@ export class LogEntries {
   }
 
   read(from: number, to: number): EntryBatch | Promise<EntryBatch> {
-    this.#checkRange(from, to, this.#table.firstIndex);
+    this.#checkRange(from, to);
     const cached = this.#cache.firstIndex;
     if (from >= cached) return this.#cache.read(from, to);
     if (to < cached) return this.#readFiles(from, to);
@@ -251,17 +193,13 @@ export class LogEntries {
       return await this.#reader.read(from, to);
     } catch (thrown) {
       // The entries may have been released during the read, and their files deleted.
-      if (from < this.#table.firstIndex) this.#checkRange(from, to, this.#table.firstIndex);
+      if (from < this.firstIndex) this.#checkRange(from, to);
       throw thrown;
     }
   }
 
-  #checkRange(from: number, to: number, lowest: number): void {
-    if (from >= lowest && from <= to && to <= this.#table.lastIndex) return;
-    const held = `${this.#table.firstIndex} to ${this.#table.lastIndex}`;
-    throw new DleError(
-      'DLE_INVALID_ARGUMENT',
-      `cannot read entries ${from} to ${to}: the log holds ${held}`,
-    );
+  #checkRange(from: number, to: number): void {
+    if (!(from >= this.firstIndex && from <= to && to <= this.lastIndex))
+      throw this.notInLog(from, to);
   }
 }

@@ -33,12 +33,10 @@ interface FullSegment extends SealedSegment {
 
 export interface WriterSource {
   /** Appends the writes that were collected during the turn. */
-  gather(): void;
+  readonly gather: (() => void) | undefined;
   /** Repeated at the head of each new segment. */
   readonly localState: LocalState;
-  commit(): number;
-  /** Index of the last accepted entry. */
-  lastIndex(): number;
+  readonly entries: { readonly commit: number; readonly lastIndex: number };
   /** Frees reserved disk space. Returns whether there was any. */
   freeSpace(): boolean;
 }
@@ -177,7 +175,7 @@ export class LogWriter {
       const frame = this.#pending.at(-1)!;
       frame.records.push(content.bytesOf(placement.fromPiece, placement.toPiece));
       frame.length += placement.bytes;
-      frame.commit = this.#source.commit();
+      frame.commit = this.#source.entries.commit;
       this.#pendingBytes += placement.bytes;
     }
     if (!content.sharesFrame) this.space.closeFrame();
@@ -254,7 +252,7 @@ export class LogWriter {
       replacesFrom: 0,
       clean: false,
       records: this.#source.localState.records(),
-      commit: this.#source.commit(),
+      commit: this.#source.entries.commit,
       length: this.#source.localState.bytes,
     });
   }
@@ -276,7 +274,7 @@ export class LogWriter {
   }
 
   #endTurn(): void {
-    this.#source.gather();
+    this.#source.gather?.();
     this.#scheduled = false;
     const flushes = this.#wanted > this.flushed;
     if (!flushes && quickNow(this.#clock) - this.#checkedAt > CHECK_MS) this.#checkInPlace();
@@ -312,7 +310,7 @@ export class LogWriter {
     const frames = this.#pending;
     this.#pending = [];
     this.#pendingBytes = 0;
-    frames.at(-1)!.commit = this.#source.commit();
+    frames.at(-1)!.commit = this.#source.entries.commit;
     // A frame cannot grow once it is written.
     this.space.closeFrame();
     try {
@@ -327,7 +325,7 @@ export class LogWriter {
       lastSequence: sequence,
       lastChecksum: this.#checksum,
       lastSegment: segment.id,
-      lastIndex: this.#source.lastIndex(),
+      lastIndex: this.#source.entries.lastIndex,
     };
     this.onSubmitted.notify(this.submitted);
   }

@@ -139,9 +139,8 @@ export class Log {
       },
       {
         localState,
-        gather: () => observers.gather?.(),
-        commit: () => entries.commit,
-        lastIndex: () => entries.lastIndex,
+        entries,
+        gather: observers.gather,
         freeSpace: () => this.freeSpace(),
       },
     );
@@ -157,7 +156,7 @@ export class Log {
       this.#withoutCheckpoint.push(segment),
     );
     this.#idle = new IdleFrames(
-      { clock, writer: this.#writer, commit: () => entries.commit },
+      { clock, writer: this.#writer, entries },
       { idleFlushMs, closedWith: recovered.isClean ? sequence : 0 },
     );
   }
@@ -331,7 +330,7 @@ export class Log {
 
   /** Raises the commit index. The next frame header stores it. */
   setCommit(index: number): void {
-    if (!(index <= this.lastIndex))
+    if (!(index <= this.entries.lastIndex))
       throw failedAssertion(`cannot commit entry ${index}: the log ends at ${this.lastIndex}`);
     if (index <= this.entries.commit) return;
     this.entries.setCommit(index);
@@ -463,11 +462,6 @@ export class Log {
    */
   read(fromIndex: number, toIndex: number): EntryBatch | Promise<EntryBatch> {
     return this.entries.read(fromIndex, toIndex);
-  }
-
-  /** Indexes of the entries that hold an opaque record, in order. */
-  opaqueIndexes(): readonly number[] {
-    return this.entries.opaqueIndexes;
   }
 
   /** Forgets the positions of the entries below `index`. They can no longer be read by index. */

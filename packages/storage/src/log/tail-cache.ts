@@ -97,8 +97,10 @@ export class TailCache {
     const parts: EntryBatch[] = [];
     for (let place = this.#placeOf(from); ; place++) {
       const batch = this.#batches[place]!;
-      parts.push(batch.slice(Math.max(from, batch.firstIndex), Math.min(to, batch.lastIndex)));
-      if (batch.lastIndex >= to) return EntryBatch.join(parts);
+      const part = batch.slice(Math.max(from, batch.firstIndex), Math.min(to, batch.lastIndex));
+      if (part.firstIndex === from && part.lastIndex === to) return part;
+      parts.push(part);
+      if (part.lastIndex === to) return EntryBatch.join(parts);
     }
   }
 

@@ -552,8 +552,9 @@ export class LogStore {
    */
   apply(index: number, onFound?: OnFound, onCounted?: OnCounted): void {
     this.#checkOpen();
-    this.#parts.keys.space.applyUpTo(this.log.entries, index, onFound, onCounted);
-    this.#parts.replicated?.sealed?.check();
+    const { keys, log, replicated } = this.#parts;
+    keys.space.applyUpTo(log.entries, index, onFound, onCounted);
+    replicated?.sealed?.check();
   }
 
   /** Replicated mode: the last floor that was set. Its `index` is 0 if there is none. @internal */
@@ -594,7 +595,8 @@ export class LogStore {
    */
   reserve(bytes: number, need: WriteNeed): void {
     replicatedOf(this.#parts);
-    takeSpace(this.#parts.compactor.diskSpace, bytes, need, () => this.log.reserve(bytes));
+    const { compactor, log } = this.#parts;
+    takeSpace(compactor.diskSpace, bytes, need, () => log.reserve(bytes));
   }
 
   /**

@@ -39,7 +39,7 @@ export class SealedQueue {
   /** Creates the hint files that have become possible. */
   check(): void {
     const { log, hintFiles } = this.#components;
-    if (log.failure !== undefined) return;
+    if (this.#waiting.length === 0 || log.failure !== undefined) return;
     const { dead } = log.entries;
     while (this.#waiting.length > 0 && this.#isSettled(this.#waiting[0]!.id)) {
       const segment = this.#waiting.shift()!;

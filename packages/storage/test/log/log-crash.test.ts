@@ -153,7 +153,7 @@ class Run {
       throw new Error(`${entries.length} entries that never were, or too few`);
     expect(log.commit).toBeLessThanOrEqual(Math.min(this.#commit, log.lastIndex));
     const opaque = entries.flatMap((entry, place) => (entry.includes('opaque') ? [place + 1] : []));
-    expect(log.opaqueIndexes()).toEqual(opaque);
+    expect(log.entries.opaqueIndexes).toEqual(opaque);
     this.#steps = [{ states: [state], sequence: 0 }];
     this.#flushed = 0;
     this.#submitted = 0;

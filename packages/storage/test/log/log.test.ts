@@ -523,10 +523,10 @@ describe('opaque entries', () => {
       builder.endEntry();
     }
     log.append(builder.finish());
-    expect(log.opaqueIndexes()).toEqual([1, 3, 4]);
+    expect(log.entries.opaqueIndexes).toEqual([1, 3, 4]);
     await log.whenFlushed(log.append(batchOf(4, 2, 'x'), { replaces: true }));
     log = await machine.crash();
-    expect(log.opaqueIndexes()).toEqual([1, 3]);
+    expect(log.entries.opaqueIndexes).toEqual([1, 3]);
     const [found] = (await log.read(3, 3)).opaqueEntries();
     expect([found!.index, text(found!.key), text(found!.value)]).toEqual([
       3,
@@ -534,7 +534,7 @@ describe('opaque entries', () => {
       'members',
     ]);
     log.releaseEntriesBelow(2);
-    expect(log.opaqueIndexes()).toEqual([3]);
+    expect(log.entries.opaqueIndexes).toEqual([3]);
     await log.close();
   });
 });

@@ -426,7 +426,7 @@ export class Member {
     const opaque = state.entries.flatMap(({ changes }, place) =>
       changes.length === 0 && place >= floor.index ? [place + 1] : [],
     );
-    expect(log.opaqueIndexes()).toEqual(opaque);
+    expect(log.entries.opaqueIndexes).toEqual(opaque);
     const from = log.firstIndex + this.below(log.lastIndex - floor.index + 1);
     let bytes = 0;
     for (let index = from; index <= log.lastIndex; index++) bytes += log.bytesAt(index);

@@ -115,7 +115,7 @@ describe('with entry files', () => {
     decode.mockRestore();
     expect((await store.log.read(1, 60)).count).toBe(60);
     expect([1, 32, 33, 60].map((index) => store.log.termAt(index))).toEqual([1, 1, 2, 2]);
-    expect(store.log.opaqueIndexes()).toEqual([1]);
+    expect(store.log.entries.opaqueIndexes).toEqual([1]);
     return count;
   }
 

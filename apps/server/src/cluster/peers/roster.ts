@@ -20,6 +20,8 @@ interface Known {
  * told that it has been removed.
  */
 export class Roster {
+  /** The newest configuration, committed or not. */
+  membership: Membership | undefined;
   /** Sorted by index. Only the first configuration may be known to be committed. */
   #known: Known[] = [];
   /** Index of the newest configuration that is known to be committed. */
@@ -42,6 +44,7 @@ export class Roster {
     // The new configuration has replaced all entries from its index on.
     this.#known = this.#known.filter((known) => known.index < index);
     this.#known.push({ index, membership });
+    this.membership = membership;
     this.setCommit(commit);
   }
 
@@ -50,11 +53,6 @@ export class Roster {
     while (this.#known.length > 1 && this.#known[1]!.index <= commit) this.#known.shift();
     const [first] = this.#known;
     if (first !== undefined && first.index <= commit) this.#committedIndex = first.index;
-  }
-
-  /** The newest configuration, committed or not. */
-  get membership(): Membership | undefined {
-    return this.#known.at(-1)?.membership;
   }
 
   /** The log index of the newest configuration, or 0 if there is none. */

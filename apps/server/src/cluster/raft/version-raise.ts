@@ -40,17 +40,20 @@ export class VersionRaise {
   readonly #components: VersionRaiseComponents;
   readonly #faults: FaultLog;
   #isRunning = false;
+  /** Whether the newest configuration has a cluster version that is too old. */
+  #isDue = false;
   /** Why the last attempt has failed. */
   #obstacle: string | undefined;
 
   constructor(components: VersionRaiseComponents) {
     this.#components = components;
     this.#faults = new FaultLog(components);
+    this.review();
   }
 
   /** Why the node serves no client yet. Undefined if its cluster version is no reason. */
   get problem(): string | undefined {
-    if (!this.#isDue()) return undefined;
+    if (!this.#isDue) return undefined;
     const { raft, transport } = this.#components;
     const version = clusterVersionOf(raft.core.configuration?.configuration);
     const waits = `it waits until its cluster version ${version} is raised to ${OLDEST_SERVED.version}`;
@@ -62,12 +65,9 @@ export class VersionRaise {
 
   /** To be called when the newest configuration may have changed. */
   review(): void {
-    if (!this.#isRunning && this.#isDue()) void this.#run();
-  }
-
-  #isDue(): boolean {
     const { configuration } = this.#components.raft.core;
-    return configuration !== undefined && !isServed(configuration.configuration);
+    this.#isDue = configuration !== undefined && !isServed(configuration.configuration);
+    if (this.#isDue && !this.#isRunning) void this.#run();
   }
 
   async #run(): Promise<void> {
@@ -76,7 +76,7 @@ export class VersionRaise {
     for (;;) {
       // The wait comes first, because Raft calls `review` in the middle of a step.
       await sleep(clock, this.#obstacle === undefined ? RETRY_MS : FAILED_MS);
-      if (raft.stopped !== undefined || !this.#isDue()) break;
+      if (raft.stopped !== undefined || !this.#isDue) break;
       const { isLeader } = raft;
       try {
         await (isLeader ? this.#raise() : this.#askLeader());
@@ -85,7 +85,7 @@ export class VersionRaise {
         const error = DleError.from(thrown);
         this.#obstacle = isLeader ? error.message : this.#advice(error);
         const message = `this node serves no client: ${this.problem}`;
-        if (this.#isDue()) this.#faults.report(SUBJECT, message, error);
+        if (this.#isDue) this.#faults.report(SUBJECT, message, error);
       }
     }
     this.#faults.clear();

@@ -258,11 +258,14 @@ export class ClientApi<Commands extends RedisCommands = RedisCommands> {
     // themselves.
     if (request.op !== 'question') caller.requireToken();
     // This call throws if the node was removed from the cluster, because its data is outdated.
-    if (request.op !== 'status' && request.op !== 'release') this.#components.consensus();
+    const serving =
+      request.op === 'status' || request.op === 'release'
+        ? undefined
+        : this.#components.consensus();
     switch (request.op) {
       case 'put':
       case 'del': {
-        const consensus = this.#consensus();
+        const consensus = serving ?? this.#consensus();
         if (!isLeader(consensus))
           return this.#forwardedRequests.forward(consensus, request, caller);
         const { coordinator } = consensus;
@@ -292,7 +295,7 @@ export class ClientApi<Commands extends RedisCommands = RedisCommands> {
       case 'commands':
         return this.commands.members.answer(request, caller, rpc);
       case 'question':
-        this.#components.consensus()?.transport.requireNewest(rpc);
+        serving?.transport.requireNewest(rpc);
         return this.commands.members.answerMember(request);
       case 'lock':
         return this.#atLeader(request, caller, ({ coordinator }) => {

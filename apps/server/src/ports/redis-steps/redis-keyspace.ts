@@ -109,7 +109,6 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   readonly #components: RedisKeyspaceComponents;
   readonly #leader: LeaderParts | undefined;
   #now: number | undefined;
-  #eventFlags: string | undefined;
   #messages: StepMessages | undefined;
   #strings: StringStore | undefined;
   /** The `reports` of the step that is running. */
@@ -290,7 +289,7 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   }
 
   event(name: string, key: Uint8Array): void {
-    if (this.#flags() === '') return;
+    if (this.keys.eventFlags === '') return;
     this.events.push({ name, key: databaseKey(this.database, key) });
     this.keys.noteChange(EVENT_MEMORY + key.length);
   }
@@ -416,14 +415,9 @@ export class RedisKeyspace implements Keyspace, CollectionStore {
   /** Returns the stored key for a put, and emits the event `new` if the key does not exist yet. */
   #keyToPut(key: Uint8Array): Uint8Array {
     const stored = this.#storedKey('write', key);
-    const isAsked = this.#flags() !== '' && this.#flags().includes('n');
+    const isAsked = this.keys.eventFlags.includes('n');
     if (isAsked && this.keys.get(stored) === undefined) this.event('new', key);
     return stored;
-  }
-
-  #flags(): string {
-    this.#eventFlags ??= this.keys.eventFlags;
-    return this.#eventFlags;
   }
 
   #lifetime(expiresAt: number | undefined, like?: StoredString): StoredLifetime | undefined {

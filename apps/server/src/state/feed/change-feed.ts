@@ -51,7 +51,7 @@ export class ChangeFeed {
   /** Lets the store apply the entries up to `index`. */
   apply(index: number): void {
     const { store, counts } = this.#source!;
-    if (index > store.appliedIndex) {
+    if (this.#listeners.size > 0 && index > store.appliedIndex) {
       try {
         this.#decode(store, index);
       } catch {
@@ -101,8 +101,7 @@ export class ChangeFeed {
   #decode(store: FeedSource['store'], index: number): void {
     const { log, appliedIndex } = store;
     const after = this.#next?.after ?? appliedIndex;
-    const isKept =
-      this.#listeners.size > 0 && bytesBetween(log, after + 1, index) <= thresholds.feedReadBytes;
+    const isKept = bytesBetween(log, after + 1, index) <= thresholds.feedReadBytes;
     const changes = isKept ? (this.#next ?? new Changes(after)) : undefined;
     this.#next = changes;
     if (changes === undefined) return;

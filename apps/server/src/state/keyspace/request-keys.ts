@@ -94,6 +94,8 @@ export class RequestKeys extends StoredKeys {
   #touched: Map<string, { readonly key: Uint8Array; readonly deadline: Deadline }> | undefined;
 
   /** If `time` is a function, it is called once, when the request first needs the time. */
+  #eventFlags: string | undefined;
+
   constructor(
     components: StoredKeysComponents,
     state: KeyState,
@@ -110,7 +112,8 @@ export class RequestKeys extends StoredKeys {
 
   /** The flags of `notify-keyspace-events`: the changes that Redis clients are told of. */
   get eventFlags(): string {
-    return eventFlagsIn(this.state);
+    this.#eventFlags ??= eventFlagsIn(this.state);
+    return this.#eventFlags;
   }
 
   /** Begins a Redis step, which gets the full limits, whatever earlier steps have changed. */
@@ -364,7 +367,8 @@ export class RequestKeys extends StoredKeys {
     const changes = isLarge ? this.#changes.drain() : this.#changes.values();
     const swept = writeChanges(this, changes, batch, draft);
     if (this.weighs) draft.weigh(batch.state, swept);
-    if (events !== undefined) addEvents(batch, draft, this.leftToExpiry?.concat(events) ?? events);
+    if (events === undefined || this.eventFlags === '') return;
+    addEvents(batch, draft, this.leftToExpiry?.concat(events) ?? events);
   }
 
   protected isStep(): boolean {

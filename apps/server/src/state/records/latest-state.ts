@@ -34,8 +34,8 @@ export class LatestState {
   readonly #pending = new PendingWrites();
   /** Apart from the others, so that the slot of plain puts does not force them into their table. */
   readonly #pendingSlots = new PendingWrites();
-  /** All entries up to this index are applied, or in `#pending`. */
-  #index = 0;
+  /** The last entry that the state contains. All up to it are applied, or in `#pending`. */
+  lastIndex = 0;
   /** The last index of the latest atomic entry group that was skipped. */
   #groupEnd = 0;
   readonly #firstKeys: FirstKeys;
@@ -52,11 +52,6 @@ export class LatestState {
     });
   }
 
-  /** The index of the last entry that the state contains. */
-  get lastIndex(): number {
-    return this.#index;
-  }
-
   get appliedIndex(): number {
     return this.#store.appliedIndex;
   }
@@ -68,12 +63,11 @@ export class LatestState {
    * @throws DleError `DLE_UNAVAILABLE` if too many entries are not applied yet
    */
   readLogTail(): void {
-    this.applied();
     const { log, appliedIndex } = this.#store;
-    const to = log.lastIndex;
-    if (appliedIndex > this.#index) this.#firstKeys.clear();
+    const to = log.entries.lastIndex;
+    if (appliedIndex > this.lastIndex) this.#firstKeys.clear();
     this.#deletesAfter ??= appliedIndex;
-    const from = Math.max(appliedIndex, this.#index) + 1;
+    const from = Math.max(appliedIndex, this.lastIndex) + 1;
     if (from <= to) {
       if (log.bytesFrom(from) > MAX_TAIL_BYTES) {
         throw unavailable('the leader has not applied its log yet; try again');
@@ -85,24 +79,24 @@ export class LatestState {
         });
       });
     }
-    this.#index = to;
+    this.lastIndex = to;
   }
 
   /** Adds a put, or a delete if `value` is undefined. To be called in log order. */
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
-    assert(index >= this.#index, 'records become pending in log order');
+    assert(index >= this.lastIndex, 'records become pending in log order');
     this.#pendingFor(key).add(key, value, index);
-    this.#index = index;
-    if (isSystemKey(key) && isLifetimeKey(key)) this.#lifetimeIndex = index;
+    this.lastIndex = index;
+    if (isLifetimeKey(key) && isSystemKey(key)) this.#lifetimeIndex = index;
     if (value === undefined) this.noteDelete(key, index);
     else if (!this.#firstKeys.isEmpty) this.#firstKeys.added(key);
   }
 
   /** Adds an entry for each put, from `firstIndex` on. */
   addPuts(puts: Puts, firstIndex: number): void {
-    assert(firstIndex > this.#index, 'puts become pending in log order');
+    assert(firstIndex > this.lastIndex, 'puts become pending in log order');
     this.#pending.addPuts(puts, firstIndex);
-    this.#index = firstIndex + puts.count - 1;
+    this.lastIndex = firstIndex + puts.count - 1;
     if (!this.#firstKeys.isEmpty) for (const { key } of puts) this.#firstKeys.added(key);
   }
 
@@ -120,11 +114,12 @@ export class LatestState {
     return this.#groupEnd > this.#store.appliedIndex;
   }
 
-  /** To be called when more entries have been applied. The store contains their records. */
-  applied(): void {
+  /** To be called when more entries have been applied. Returns the index of the last one. */
+  applied(): number {
     const { appliedIndex } = this.#store;
     this.#pending.removeUpTo(appliedIndex);
     this.#pendingSlots.removeUpTo(appliedIndex);
+    return appliedIndex;
   }
 
   /**
@@ -135,10 +130,10 @@ export class LatestState {
     this.#pending.removeFrom(index);
     this.#pendingSlots.removeFrom(index);
     this.#firstKeys.clear();
-    this.#index = index - 1;
+    this.lastIndex = index - 1;
     if ((this.#deletes?.lastIndex ?? 0) < index) return;
     this.#deletes = undefined;
-    this.#deletesAfter = this.#index;
+    this.#deletesAfter = this.lastIndex;
   }
 
   /** Forgets all pending records, which another leader may replace. */
@@ -148,7 +143,7 @@ export class LatestState {
     this.#firstKeys.clear();
     this.#deletes = undefined;
     this.#deletesAfter = undefined;
-    this.#index = 0;
+    this.lastIndex = 0;
     this.#groupEnd = 0;
   }
 
@@ -211,8 +206,8 @@ export class LatestState {
   /** Whether `key` may have been deleted after the entry `index`. Certain for recent entries. */
   mayBeDeletedSince(key: Uint8Array, index: number): boolean {
     if (this.#deletesAfter === undefined || index < this.#deletesAfter) return true;
-    // A delete after `#index` does not count: a write may have noted it and then got no entry.
-    return index < this.#index && this.#deletes?.mayInclude(key, index) === true;
+    // A delete after `lastIndex` does not count: a write may have noted it and then got no entry.
+    return index < this.lastIndex && this.#deletes?.mayInclude(key, index) === true;
   }
 
   /** Whether an entry that is not applied yet deletes `key`. */

@@ -130,7 +130,7 @@ export class StoreMachine implements StateMachine {
 
   apply(index: number): void {
     const { store, feed } = this.#components;
-    const hasMarks = (store.log.opaqueIndexes().at(-1) ?? 0) > store.appliedIndex;
+    const hasMarks = (store.log.entries.opaqueIndexes.at(-1) ?? 0) > store.appliedIndex;
     if (hasMarks) this.#applyMarked(index);
     else feed.apply(index);
     this.#applied(index);
@@ -144,7 +144,7 @@ export class StoreMachine implements StateMachine {
     const { store, feed, busy } = this.#components;
     busy?.begin();
     try {
-      for (const marked of store.log.opaqueIndexes()) {
+      for (const marked of store.log.entries.opaqueIndexes) {
         if (marked <= store.appliedIndex || marked >= index) continue;
         busy?.renew();
         feed.apply(marked);
@@ -235,8 +235,9 @@ export class Replica {
     };
     // A read that still blocks this thread on the disk counts as a long step.
     store.cold.onWait = () => components.busy.renew();
-    store.log.onSubmitted(() => options.appended?.(store.log.lastIndex));
-    store.log.onFlushed(() => options.flushed?.(store.log.flushMs));
+    const { log } = store;
+    log.onSubmitted(() => options.appended?.(log.entries.lastIndex));
+    log.onFlushed(() => options.flushed?.(log.flushMs));
   }
 
   get figures(): ReplicaFigures {

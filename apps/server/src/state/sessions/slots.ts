@@ -1,7 +1,7 @@
 import { concatBytes, DleError } from '@dle/common';
 import { pooledBytes } from '@dle/common/internal';
 import { type EncodedOutcome, encodeOutcome, type Outcome, type SessionCall } from '@dle/protocol';
-import { isWriteSession, lacksResults, writeUint32 } from '@dle/protocol/internal';
+import { isWriteSession, lacksResults, writeNumber, writeUint32 } from '@dle/protocol/internal';
 import { thresholds } from '../../base/shared/thresholds.js';
 import type { RequestKeys } from '../keyspace/request-keys.js';
 import type { EntryDraft } from '../records/batch.js';
@@ -140,8 +140,7 @@ function overflowKey({ session, slot }: SessionCall, part: number): Uint8Array {
 /** Returns the value of the record that stores `kept` for `call`. */
 export function recordOf(call: SessionCall, kept: Uint8Array): Uint8Array {
   const value = pooledBytes(HEADER_BYTES + kept.length);
-  writeUint32(value, 0, call.sequence);
-  writeUint32(value, 4, call.sequence / 2 ** 32);
+  writeNumber(value, 0, call.sequence);
   writeUint32(value, 8, call.random);
   value.set(kept, HEADER_BYTES);
   return value;

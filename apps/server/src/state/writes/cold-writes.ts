@@ -42,7 +42,7 @@ export class ColdWrites {
       write.evaluate(batch);
       return true;
     }
-    const lane = this.isEmpty ? undefined : this.#lanes.get(write.lane ?? write);
+    const lane = this.count === 0 ? undefined : this.#lanes.get(write.lane ?? write);
     if (lane !== undefined) {
       lane.writes.push(write);
       this.count++;

@@ -129,7 +129,7 @@ export class WriteQueue {
   push(write: Write | EncodedWrites): void {
     if (this.isEmpty) this.#queuedSince = this.#components.patientClock.now();
     this.#queue.push(write);
-    this.schedule();
+    this.#turnEnd.schedule();
   }
 
   /** Evaluates the queue at the end of this turn of the event loop. */
@@ -139,9 +139,7 @@ export class WriteQueue {
 
   /** To be called when more entries have been applied. */
   applied(): void {
-    const { state } = this.#components;
-    state.applied();
-    const { appliedIndex } = state;
+    const appliedIndex = this.#components.state.applied();
     if (this.#heldUntil > 0 && this.#heldUntil <= appliedIndex) {
       this.#heldUntil = 0;
       this.#queuedSince = this.#components.patientClock.now();
@@ -205,6 +203,7 @@ export class WriteQueue {
         }
         const batch = this.#nextBatch();
         this.#propose(batch, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
+        if (this.isEmpty) return;
         if (this.#isTurnOver() || this.#awaitsOutcomes) {
           this.#queuedSince = this.#components.patientClock.now();
           this.schedule();
@@ -265,12 +264,13 @@ export class WriteQueue {
 
   #nextBatch(): Batch {
     const { raft, state } = this.#components;
-    assert(state.lastIndex === raft.core.lastIndex, 'a batch builds on the whole log');
+    const { lastIndex, term } = raft.core;
+    assert(state.lastIndex === lastIndex, 'a batch builds on the whole log');
     assert(!state.lacksGroup, 'a batch waits until an atomic entry group is applied');
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
-    const batch = new Batch(state, raft.core.lastIndex + 1, raft.core.term, isAlone);
+    const batch = new Batch(state, lastIndex + 1, term, isAlone);
     batch.onAdded = this.#components.added;
     let taken = 0;
     // These writes come before the rest of the queue, the last one first.
@@ -291,7 +291,8 @@ export class WriteQueue {
       if (next.length > 0) front.push(...next.toReversed());
       const isFull =
         batch.bytes >= thresholds.batchBytes || batch.sizes.length >= thresholds.batchEntries;
-      if (isAlone || isFull || batch.group !== undefined) break;
+      const isLast = front.length === 0 && taken === this.#queue.length;
+      if (isLast || isAlone || isFull || batch.group !== undefined) break;
       if (this.#unsettledBytes + batch.heldBytes >= thresholds.unansweredBytes) break;
       if (this.#awaitsOutcomes || this.#isTurnOver()) break;
     }
