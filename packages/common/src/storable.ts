@@ -56,10 +56,11 @@ function checkObject(
   deep: object[],
 ): Refusal | undefined {
   if (depth > MAX_DEPTH) return void deep.push(value);
+  const hasToJson = typeof (value as { readonly toJSON?: unknown }).toJSON === 'function';
   if (Array.isArray(value)) {
     // In any realm, the prototype of arrays is an array, and that of a subclass is not.
     const isArray = value.constructor === Array || Array.isArray(Object.getPrototypeOf(value));
-    if (!isArray || hasToJson(value)) return refusalOf(value);
+    if (!isArray || hasToJson) return refusalOf(value);
     for (let at = 0; at < value.length; at++) {
       const found = check(value[at], isJson, depth, deep);
       if (found !== undefined) return within(at, found);
@@ -70,7 +71,7 @@ function checkObject(
   if ((value.constructor !== Object || Symbol.toStringTag in value) && !isPlain(value)) {
     return !isJson && isPacked(value) ? undefined : refusalOf(value);
   }
-  if (hasToJson(value)) return within('toJSON', refusal('the function'));
+  if (hasToJson) return within('toJSON', refusal('the function'));
   for (const name in value) {
     const field = (value as Record<string, unknown>)[name];
     if (field === undefined) continue;
@@ -122,12 +123,9 @@ function isPlain(value: object): boolean {
 /** Whether MessagePack has a type for `value`: bytes, or a valid date. */
 function isPacked(value: object): boolean {
   if (value instanceof Uint8Array) {
-    return !hasToJson(value) || (value as Buffer).toJSON === Buffer.prototype.toJSON;
+    const { toJSON } = value as Buffer;
+    return typeof toJSON !== 'function' || toJSON === Buffer.prototype.toJSON;
   }
   const isDate = Object.getPrototypeOf(value) === Date.prototype;
   return isDate && !Number.isNaN((value as Date).getTime());
-}
-
-function hasToJson(value: object): boolean {
-  return typeof (value as { readonly toJSON?: unknown }).toJSON === 'function';
 }

@@ -93,8 +93,9 @@ export class Puts implements Iterable<Put> {
     return readUint32(this.bytes, this.#starts[place]! + 4);
   }
 
-  valueLengthAt(place: number): number {
-    return readUint32(this.bytes, this.#starts[place]! + 8);
+  /** Returns the length of key and value together. */
+  lengthAt(place: number): number {
+    return (this.#starts[place + 1] ?? this.bytes.length) - this.#starts[place]! - PUT_HEADER_BYTES;
   }
 
   /** Returns the offset of the key in `bytes`. The value follows the key. */
@@ -112,7 +113,7 @@ export class Puts implements Iterable<Put> {
       const start = this.payloadAt(place);
       const middle = start + this.keyLengthAt(place);
       const key = this.bytes.subarray(start, middle);
-      const value = this.bytes.subarray(middle, middle + this.valueLengthAt(place));
+      const value = this.bytes.subarray(middle, start + this.lengthAt(place));
       yield { key, value, checksum: this.checksumAt(place) };
     }
   }

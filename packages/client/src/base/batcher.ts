@@ -17,7 +17,7 @@ export class Batcher {
   open: Batch | undefined;
 
   constructor(clock: Clock) {
-    this.#turnEnd = new TurnTask(clock, () => this.flush());
+    this.#turnEnd = new TurnTask(clock, this.flush);
   }
 
   /** Sends the open batch, and opens `batch`. */
@@ -30,9 +30,9 @@ export class Batcher {
   }
 
   /** Sends the open batch at once. */
-  flush(): void {
+  readonly flush = (): void => {
     const batch = this.open;
     this.open = undefined;
     batch?.send(!this.#turnEnd.isScheduled);
-  }
+  };
 }

@@ -336,7 +336,8 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
     };
     const request = isMarkedRetry ? retryEnvelope() : (renewed?.() ?? envelope);
     const { place } = this.#call;
-    const mark = place && this.#components.line.send(place, connection);
+    const { rpc } = connection;
+    const mark = place && this.#components.line.send(place, connection, rpc?.welcome.era);
     connection.ask(
       mark === undefined ? request : withOrder(request, mark),
       this,
@@ -345,7 +346,7 @@ class CallAttempts<Result> implements Waiter, QueuedCall {
       anyNode,
       this.#waits,
     );
-    if (isBatched === true) connection.rpc?.flush();
+    if (isBatched === true) rpc?.flush();
   }
 
   #failed(connection: NodeConnection, error: DleError): void {

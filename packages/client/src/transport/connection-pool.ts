@@ -111,14 +111,14 @@ export class ConnectionPool {
     this.#first = first;
     this.endpointRoute = {
       connections: () => this.leaderRoute.connections(),
-      start: () => this.#start(),
+      start: this.#start,
       pick: (now) => this.#pickEndpoint(now),
       refusal: () => this.#refusal(),
     };
     this.leaderRoute = {
       connections: () => [...this.#endpoints, ...this.#discovered.values()],
-      start: () => this.#start(),
-      pick: (now) => this.#pickLeader(now),
+      start: this.#start,
+      pick: this.#pickLeader,
       refusal: () => this.#refusal(),
     };
   }
@@ -222,12 +222,12 @@ export class ConnectionPool {
     await Promise.all(connections.map((one) => one.close()));
   }
 
-  #start(): void {
+  readonly #start = (): void => {
     if (this.#isStarted || this.closed) return;
     this.#isStarted = true;
     this.#endpoints[this.#first]!.start();
     this.#connectNext(1);
-  }
+  };
 
   #connectNext(offset: number): void {
     const { length } = this.#endpoints;
@@ -440,11 +440,11 @@ export class ConnectionPool {
     return this.#unlessConnecting(this.#orMember(endpoint, now), now);
   }
 
-  #pickLeader(now: number): NodeConnection | undefined {
+  readonly #pickLeader = (now: number): NodeConnection | undefined => {
     if (now < this.#connectingUntil && this.#leader?.isConnecting === true) return undefined;
     if (this.#mixedClusters === undefined && this.#leader?.isHealthy(now)) return this.#leader;
     return this.#unlessConnecting(this.#bestForLeader(now), now);
-  }
+  };
 
   #bestForLeader(now: number): NodeConnection | undefined {
     if (this.#mixedClusters !== undefined) return undefined;

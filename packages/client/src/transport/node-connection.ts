@@ -269,7 +269,7 @@ export class NodeConnection {
   ): void {
     if (waits) this.#waiting++;
     else if (this.#pending++ === 0) this.#answeredAt = now;
-    const { rpc } = this;
+    const { rpc } = this.#client;
     if (rpc !== undefined) {
       if (anyNode || rpc === this.#member) {
         rpc.ask(envelope.control, envelope.raw, waiter, options);
@@ -297,7 +297,7 @@ export class NodeConnection {
       this.#avoidUntil = now + AVOID_MS;
     } else {
       this.#answeredAt = now;
-      this.markResponsive();
+      this.#avoidUntil = Number.NEGATIVE_INFINITY;
       if (error === undefined) this.#refusedAt = Number.NEGATIVE_INFINITY;
       else this.#noteRefused(now);
     }

@@ -9,7 +9,8 @@ import { Notifier } from '../base/notifier.js';
 export class ReadStarts {
   /** Notifies when a read has learned its revision, or has ended without it. */
   readonly decided: Notifier;
-  #begun = 0;
+  /** Number of reads that have begun. */
+  begun = 0;
   /** Numbers of the undecided reads. */
   readonly #undecided = new Set<number>();
   /** The lowest of them, or the next number. */
@@ -19,11 +20,6 @@ export class ReadStarts {
     this.decided = new Notifier(components.clock);
   }
 
-  /** Number of reads that have begun. */
-  get begun(): number {
-    return this.#begun;
-  }
-
   /** Whether any of the first `begun` reads does not know its revision yet. */
   isUndecided(begun: number): boolean {
     return this.#oldest <= begun;
@@ -31,13 +27,13 @@ export class ReadStarts {
 
   /** Calls `find`, which fixes the revision of a read. Later writes wait until it ends. */
   async decide<Result>(find: () => Promise<Result>): Promise<Result> {
-    const own = ++this.#begun;
+    const own = ++this.begun;
     this.#undecided.add(own);
     try {
       return await find();
     } finally {
       this.#undecided.delete(own);
-      while (this.#oldest <= this.#begun && !this.#undecided.has(this.#oldest)) this.#oldest++;
+      while (this.#oldest <= this.begun && !this.#undecided.has(this.#oldest)) this.#oldest++;
       this.decided.notify();
     }
   }

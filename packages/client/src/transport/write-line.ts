@@ -97,8 +97,8 @@ export class WriteLine {
     return place.turn;
   }
 
-  /** Notes an attempt. Returns its mark, or undefined if the node's welcome has no era. */
-  send(place: Place, connection: NodeConnection): OrderMark | undefined {
+  /** Notes an attempt. Returns its mark, or undefined if the node's welcome has no `era`. */
+  send(place: Place, connection: NodeConnection, era: number | undefined): OrderMark | undefined {
     const { hasSession, isAlone } = place.kind;
     const isFirst = this.#inFlight++ === 0;
     // After a failure, the oldest request is retried alone before all others follow.
@@ -108,7 +108,7 @@ export class WriteLine {
     this.#waiting.shift();
     this.#wake();
     place.sequence = 0;
-    const era = connection.rpc?.welcome.era;
+
     if (era === undefined) return undefined;
     this.#era ||= era;
     this.#writer ??= (this.#random.nextUint32() >>> 11) * 2 ** 32 + this.#random.nextUint32();

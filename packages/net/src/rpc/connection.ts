@@ -104,7 +104,7 @@ export class Connection {
     const { memory } = this;
     this.#frames = new FrameParser(MAX_HELLO_BYTES, memory);
     this.outbox = new Outbox(
-      { clock, socket, memory, progress: () => this.#progress() },
+      { clock, socket, memory, progress: this.#progress },
       this.#outboxOptions,
     );
     this.#keepalive = new Keepalive(
@@ -121,7 +121,7 @@ export class Connection {
       this.#receive();
     });
     socket.lend?.(this.#borrow, this.#turns && ALWAYS_HELD_BYTES);
-    onPiece(socket, () => this.#progress());
+    onPiece(socket, this.#progress);
     socket.on('end', () => this.fail(this.#endReason()));
     socket.on('error', (error) => this.fail(lost(`${this.remote}: ${error.message}`, error)));
     socket.on('close', () => {
@@ -362,14 +362,14 @@ export class Connection {
     if (this.outbox.bufferedBytes === 0) this.send(FrameKind.pong, 0);
   }
 
-  #progress(): void {
+  readonly #progress = (): void => {
     this.memory.hasMoved = true;
     if (this.#reading) return;
     // Sent bytes count as a keep-alive only while this side does not read, because the operating
     // system accepts some data even if the peer is dead.
     this.#keepalive.hasReceived = true;
     if (this.closedReason === undefined) this.#user.progress?.();
-  }
+  };
 
   #endReason(): DleError {
     const where = this.#frames.between ? '' : ' in the middle of a frame';

@@ -49,7 +49,7 @@ export class FairTurns {
 
   constructor(components: { readonly clock: Clock; readonly memory?: SharedMemory }) {
     this.#clock = components.clock;
-    this.#turnEnd = new TurnTask(components.clock, () => this.#next());
+    this.#turnEnd = new TurnTask(components.clock, this.#next);
     this.#memory = components.memory;
     this.#maxBytes = MEMORY_SHARE * (components.memory?.maxBytes ?? Number.POSITIVE_INFINITY);
   }
@@ -116,7 +116,7 @@ export class FairTurns {
     this.#turnEnd.schedule();
   }
 
-  #next(): void {
+  readonly #next = (): void => {
     this.#beganAt = undefined;
     this.#turnMs = this.#count === 0 ? MAX_TURN_MS : this.#nextTurnMs;
     this.#nextTurnMs = MAX_TURN_MS;
@@ -141,7 +141,7 @@ export class FairTurns {
       this.#shareEndsAt = undefined;
       this.#turnEnd.schedule();
     }
-  }
+  };
 
   #take(): () => void {
     const { work, next } = this.#first!;

@@ -57,6 +57,8 @@ export class PendingRequests {
   /** The length is a power of two. At most half of the slots are occupied. */
   #slots: (Pending | undefined)[] = new Array(FIRST_SLOTS).fill(undefined);
   size = 0;
+  /** Selects the slot of an id. */
+  #mask = FIRST_SLOTS - 1;
   #lastId = 0;
   #lastPosition = 0;
   #cancelTimer: (() => void) | undefined;
@@ -83,7 +85,7 @@ export class PendingRequests {
     }
     if (this.size * 2 >= this.#slots.length) this.#grow();
     do this.#lastId = this.#lastId === MAX_ID ? 1 : this.#lastId + 1;
-    while (this.#slots[this.#slotOf(this.#lastId)] !== undefined);
+    while (this.#slots[this.#lastId & this.#mask] !== undefined);
     return this.#lastId;
   }
 
@@ -96,7 +98,7 @@ export class PendingRequests {
     const lastDeadline = askedAt + timeoutMs;
     const deadline = Math.min(askedAt + patienceMs, lastDeadline);
     const abort = signal && this.#failOnAbort(id, signal);
-    const slot = this.#slotOf(id);
+    const slot = id & this.#mask;
     if (this.#slots[slot] !== undefined) throw failedAssertion('the request has no slot');
     this.#slots[slot] = {
       id,
@@ -131,7 +133,7 @@ export class PendingRequests {
 
   /** Whether request `id` still waits for its response. */
   has(id: number): boolean {
-    return this.#slots[this.#slotOf(id)]?.id === id;
+    return this.#slots[id & this.#mask]?.id === id;
   }
 
   /** Returns false if request `id` does not wait any more. */
@@ -168,17 +170,13 @@ export class PendingRequests {
   }
 
   #take(id: number): Pending | undefined {
-    const slot = this.#slotOf(id);
+    const slot = id & this.#mask;
     const pending = this.#slots[slot];
     if (pending?.id !== id) return undefined;
     this.#slots[slot] = undefined;
     this.size--;
     if (pending.abort !== undefined) offAbort(pending.signal, pending.abort);
     return pending;
-  }
-
-  #slotOf(id: number): number {
-    return id & (this.#slots.length - 1);
   }
 
   /**
@@ -188,12 +186,13 @@ export class PendingRequests {
   #grow(): void {
     const all = this.#all();
     this.#slots = new Array(this.#slots.length * 2).fill(undefined);
-    for (const pending of all) this.#slots[this.#slotOf(pending.id)] = pending;
+    this.#mask = this.#slots.length - 1;
+    for (const pending of all) this.#slots[pending.id & this.#mask] = pending;
   }
 
   /** Returns all pending requests, the oldest first. */
   #all(): Pending[] {
-    const oldest = this.#slotOf(this.#lastId + 1);
+    const oldest = (this.#lastId + 1) & this.#mask;
     const inOrder = [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)];
     return inOrder.filter((pending) => pending !== undefined);
   }

@@ -157,7 +157,7 @@ export class Rpc {
       options.hello.role === 'member' ? MAX_MEMBER_BODY_BYTES : MAX_CLIENT_BODY_BYTES;
     connection.welcome(
       {
-        frame: (frames) => this.#frame(frames),
+        frame: this.#frame,
         progress: () => this.#applyBackpressure(),
         resumed: () => this.#serveUnread(),
         closed: (reason, refusal) => this.#closed(reason, refusal),
@@ -340,7 +340,7 @@ export class Rpc {
     });
   }
 
-  #frame(frames: FrameParser): void {
+  readonly #frame = (frames: FrameParser): void => {
     switch (frames.kind) {
       case FrameKind.request:
         this.requestCount++;
@@ -358,7 +358,7 @@ export class Rpc {
       default:
         throw new DleError('DLE_BAD_FRAME', 'unexpected frame: a second greeting');
     }
-  }
+  };
 
   #settle(id: number, reply: Reply): void {
     const { error } = reply.control;
@@ -413,8 +413,9 @@ export class Rpc {
 
   #answer(id: number, answer: Answer, bytes: number): void {
     try {
-      this.#respond(id, answer.control, answer.raw);
-      if (isLarge(answer.raw)) this.#connection.yield();
+      const length = rawLength(answer.raw);
+      this.#respond(id, answer, length);
+      if (length >= LARGE_ANSWER_BYTES) this.#connection.yield();
     } catch (error) {
       // The answer is too large, or the queue is full. The connection still yields, because the
       // handler has done its work, and the next requests may cost as much.
@@ -429,7 +430,7 @@ export class Rpc {
   }
 
   #answerError(id: number, thrown: unknown, bytes: number): void {
-    this.#respond(id, this.#errorControl(thrown), EMPTY_BYTES);
+    this.#respond(id, { control: this.#errorControl(thrown) }, 0);
     this.#handled(bytes);
   }
 
@@ -440,13 +441,13 @@ export class Rpc {
     return errorControl(DleError.from(thrown, 'DLE_INTERNAL', { effect: 'unknown' }));
   }
 
-  #respond(id: number, control: Control, raw: RawParts | undefined): void {
+  #respond(id: number, { control, raw }: Answer, length: number): void {
     const near = this.#near;
     if (this.#connection.closedReason !== undefined) {
-      if (isLarge(raw)) this.#connection.memory.pass(rawLength(raw));
+      if (length >= LARGE_ANSWER_BYTES) this.#connection.memory.pass(length);
     } else if (near === undefined) this.#connection.send(FrameKind.response, id, control, raw);
     else {
-      const reply = { control, raw: copyOf(raw) };
+      const reply = { control, raw: copyOf(raw, length) };
       // A handler may answer in the middle of its work, where no caller must run.
       startMicrotask(() => near.#settle(id, reply));
     }
@@ -465,7 +466,7 @@ export class Rpc {
 
   /** Refuses a request that was dropped for lack of memory. */
   #refuse(id: number): void {
-    this.#respond(id, errorControl(this.#connection.memory.shortage()), EMPTY_BYTES);
+    this.#respond(id, { control: errorControl(this.#connection.memory.shortage()) }, 0);
   }
 
   /** Backpressure: reads only while there is space for more requests and answers. */
@@ -507,12 +508,6 @@ function copyOf(raw: RawParts = EMPTY_BYTES, length: number = rawLength(raw)): S
   if (isBytes(raw)) copy.set(raw);
   else for (let at = 0, end = 0; at < raw.length; end += raw[at++]!.length) copy.set(raw[at]!, end);
   return copy;
-}
-
-function isLarge(raw: RawParts | undefined): boolean {
-  if (raw === undefined) return false;
-  if (isBytes(raw)) return raw.length >= LARGE_ANSWER_BYTES;
-  return raw.some((part) => part.length >= LARGE_ANSWER_BYTES);
 }
 
 /** Returns the size of all parts together. */

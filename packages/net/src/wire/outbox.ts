@@ -117,7 +117,7 @@ export class Outbox {
 
   constructor(components: OutboxComponents, options: OutboxOptions) {
     this.#socket = components.socket;
-    this.#turnEnd = new TurnTask(components.clock, () => this.#endTurn());
+    this.#turnEnd = new TurnTask(components.clock, this.#endTurn);
     this.#memory = components.memory;
     this.#progress = components.progress;
     this.#options = options;
@@ -168,10 +168,10 @@ export class Outbox {
     if (this.#turnEnd.isScheduled) this.#flush();
   }
 
-  #endTurn(): void {
+  readonly #endTurn = (): void => {
     this.#hasWrittenEarly = false;
     if (this.#queuedBytes > 0) this.#flush();
-  }
+  };
 
   /** Writes the queued frames, then ends the sending side of the socket. No frame may follow. */
   end(): void {

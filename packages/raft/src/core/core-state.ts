@@ -202,7 +202,7 @@ export class CoreState {
   }
 
   send(message: Message): void {
-    assert(message.to !== this.id, 'a node cannot send a message to itself');
+    if (message.to === this.id) throw failedAssertion('a node cannot send a message to itself');
     this.#effects.push({ type: 'send', message });
   }
 

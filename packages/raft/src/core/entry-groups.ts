@@ -32,13 +32,13 @@ export class EntryGroups {
 
   /** Returns `index`, or the index before its group if that group continues after `index`. */
   endAtOrBefore(index: number): number {
-    const group = this.#openAt(index);
-    return group === undefined ? index : group.first - 1;
+    const group = this.#groups.findLast(({ first }) => first <= index);
+    return group !== undefined && group.last > index ? group.first - 1 : index;
   }
 
   /** Returns `index`, or the last index of its group if that group continues after `index`. */
   endAtOrAfter(index: number): number {
-    return this.#openAt(index)?.last ?? index;
+    return Math.max(index, this.#groups.findLast(({ first }) => first <= index)?.last ?? 0);
   }
 
   /** Returns the groups that have an entry from `first` to `last`. */
@@ -56,15 +56,5 @@ export class EntryGroups {
   /** Forgets the groups that end at or before `index`. */
   purge(index: number): void {
     while ((this.#groups[0]?.last ?? Number.POSITIVE_INFINITY) <= index) this.#groups.shift();
-  }
-
-  /** Returns the group that continues after `index`. Most calls ask about the end of the log. */
-  #openAt(index: number): EntryGroup | undefined {
-    for (let at = this.#groups.length - 1; at >= 0; at--) {
-      const group = this.#groups[at]!;
-      if (group.last <= index) return undefined;
-      if (group.first <= index) return group;
-    }
-    return undefined;
   }
 }

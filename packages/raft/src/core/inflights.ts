@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 
 const FIRST_CAPACITY = 8;
 
@@ -21,7 +21,7 @@ export class Inflights {
 
   /** Adds a request that ends at `lastIndex`. Last indexes rise from call to call. */
   add(lastIndex: number, bytes: number): void {
-    assert(!this.isFull, 'too many requests are in flight');
+    if (this.isFull) throw failedAssertion('too many requests are in flight');
     if (this.count === this.#lastIndexes.length) this.#grow();
     const position = (this.#start + this.count) % this.#lastIndexes.length;
     this.#lastIndexes[position] = lastIndex;

@@ -1,4 +1,4 @@
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 import type { CoreState } from './core-state.js';
 import { groupMs } from './entry-groups.js';
 import { LeadershipTransfer } from './leadership-transfer.js';
@@ -202,7 +202,7 @@ export class Leader {
     // would then be refused for as long as the log is busy.
     const isTooMuch = uncommitted + (isGroup ? 0 : proposed) > options.maxUncommittedBytes;
     if (uncommitted > 0 && isTooMuch) return 'overloaded';
-    assert(sizes.length > 0, 'a proposal needs at least one entry');
+    if (!(sizes.length > 0)) throw failedAssertion('a proposal needs at least one entry');
     const firstIndex = log.lastIndex + 1;
     const write = this.#state.writeEntries(firstIndex, log.lastIndex + sizes.length);
     for (const bytes of sizes) log.appendOne(term, bytes);

@@ -1,5 +1,5 @@
 import { type Clock, DleError } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 import { allowsLease } from '../core/lease.js';
 import type { RaftCore } from '../core/raft-core.js';
 import type { CoreEffect, Event } from '../core/types.js';
@@ -70,7 +70,7 @@ export class CoreRunner {
   }
 
   step(event: Event): void {
-    assert(!this.isStepping, 'an effect must not step the core');
+    if (this.isStepping) throw failedAssertion('an effect must not step the core');
     this.isStepping = true;
     this.now = event.now;
     try {

@@ -58,6 +58,7 @@ export class CallsByIndex {
 
   /** Answers all calls that wait for an index up to `applied`. */
   settleUpTo(applied: number): void {
+    if (this.#batches.length === 0) return;
     for (let next = this.#next(); next !== undefined; next = this.#next()) {
       const index = next.index + (next.offsets?.[this.#answered] ?? 0);
       if (index > applied) return;

@@ -123,7 +123,7 @@ export class EntryBatchBuilder {
 
   /** Finishes the entry that consists of the records since the last call. */
   endEntry(): void {
-    assert(this.#recordsInEntry > 0, 'an entry has at least one record');
+    if (!(this.#recordsInEntry > 0)) throw failedAssertion('an entry has at least one record');
     this.#endRecord(FLAG_LAST_OF_ENTRY);
     this.count = this.#starts.push(this.#length) - 1;
     this.#recordsInEntry = 0;
@@ -131,10 +131,11 @@ export class EntryBatchBuilder {
 
   /** Returns the batch. The builder must not be used again. */
   finish(): EntryBatch {
-    assert(this.#recordsInEntry === 0 && this.count > 0, 'finish after endEntry');
+    if (!(this.#recordsInEntry === 0 && this.count > 0))
+      throw failedAssertion('finish after endEntry');
     if (this.#native !== undefined) {
       const sealed = this.#native.seal(this.#bytes, this.#length);
-      assert(sealed === this.#length, 'records are not as they were placed');
+      if (sealed !== this.#length) throw failedAssertion('records are not as they were placed');
     }
     return new EntryBatch(
       this.#bytes.subarray(0, this.#length),

@@ -42,7 +42,10 @@ export class IdleFrames {
     this.#recorded = { sequence: closedWith, commit: entries.commit, clean: closedWith > 0 };
 
     writer.onFlushed.add((sequence) => {
-      this.#followSealed(sequence);
+      const { accepted, rolledAt } = writer;
+      // A segment that was just sealed gets an idle frame after it, unless another frame is pending.
+      const isSealed = sequence >= accepted && rolledAt > this.#recorded.sequence;
+      if (isSealed && !this.#isStopped) this.#tryToAppend();
       if (sequence === this.#recorded.sequence) this.#settle();
     });
   }
@@ -103,15 +106,6 @@ export class IdleFrames {
   /** Flushes the flush mark while the log is idle, when it delays no write. */
   #settle(): void {
     if (!this.#isStopped) void this.#writer.syncFlushMark();
-  }
-
-  /**
-   * Writes an idle frame after a segment that was just sealed, unless another frame is pending.
-   */
-  #followSealed(sequence: number): void {
-    const { accepted, rolledAt } = this.#writer;
-    if (this.#isStopped || sequence < accepted || rolledAt <= this.#recorded.sequence) return;
-    this.#tryToAppend();
   }
 
   #tryToAppend(): void {

@@ -111,7 +111,7 @@ export class LogWriter {
    * Whether a file was created since the last flush began. Its name needs a flush of the directory.
    */
   #newNames = false;
-  /** When `#checkInPlace` last ran. */
+  /** When `#checkInPlace` last ran without a flush. */
   #checkedAt = Number.NEGATIVE_INFINITY;
   #scheduled = false;
   #flushing = false;
@@ -126,7 +126,7 @@ export class LogWriter {
     this.#clock = components.clock;
     this.#options = options;
     this.#source = source;
-    this.#turnEnd = new TurnTask(components.clock, () => this.#endTurn());
+    this.#turnEnd = new TurnTask(components.clock, this.#endTurn);
     this.accepted = options.sequence;
     this.submitted = options.sequence;
     this.flushed = options.sequence;
@@ -273,17 +273,20 @@ export class LogWriter {
     });
   }
 
-  #endTurn(): void {
+  readonly #endTurn = (): void => {
     this.#source.gather?.();
     this.#scheduled = false;
     const flushes = this.#wanted > this.flushed;
-    if (!flushes && quickNow(this.#clock) - this.#checkedAt > CHECK_MS) this.#checkInPlace();
+    if (!flushes && quickNow(this.#clock) - this.#checkedAt > CHECK_MS) {
+      this.#checkedAt = quickNow(this.#clock);
+      this.#checkInPlace();
+    }
     this.#write();
     if (!flushes || this.failure !== undefined) return;
     void this.#flush();
     // Checked after the flush has begun, so that the check does not delay the write.
     this.#checkInPlace();
-  }
+  };
 
   /**
    * Fails the log if an open segment or its directory was deleted or replaced. Writes to such a
@@ -291,7 +294,6 @@ export class LogWriter {
    */
   #checkInPlace(): void {
     if (this.failure !== undefined) return;
-    this.#checkedAt = quickNow(this.#clock);
     try {
       for (const segment of this.#open) {
         const isAtPath = segment.isAtPath();
@@ -390,7 +392,7 @@ export class LogWriter {
       for (const segment of segments) await segment.datasync();
       if (newNames) await this.#vfs.syncDirectory(this.#options.directory);
       for (const segment of this.#open) {
-        if (!this.#isFull(segment)) continue;
+        if (segment === this.space.segment || !this.#isWritten(segment)) continue;
         this.#open.delete(segment);
         await segment.close();
       }
@@ -412,22 +414,16 @@ export class LogWriter {
     else if (this.#wanted > this.flushed) this.schedule();
     this.onFlushed.notify(sequence);
     this.#waiters.flushed(sequence);
-    this.#reportSealed();
-    this.marks.flushed();
-  }
-
-  /**
-   * Reports the segments that are flushed to their end and whose successor has begun on the disk.
-   */
-  #reportSealed(): void {
+    // A segment is sealed when it is flushed to its end, and its successor has begun on the disk.
     while (this.#sealing.length > 0 && this.#sealing[0]!.lastSequence < this.flushed) {
       this.onSealed.notify(this.#sealing.shift()!);
     }
+    this.marks.flushed();
   }
 
-  /** Whether the segment is complete and written. */
-  #isFull(segment: Segment): boolean {
-    if (segment === this.space.segment || this.#unflushed.includes(segment)) return false;
+  /** Whether all frames of the segment are written, and their flush has begun. */
+  #isWritten(segment: Segment): boolean {
+    if (this.#unflushed.includes(segment)) return false;
     return !this.#pending.some((frame) => frame.segment === segment);
   }
 

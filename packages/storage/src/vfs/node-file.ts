@@ -93,7 +93,7 @@ export class NodeFile implements VfsFile {
   #write(parts: readonly Uint8Array[], position: number, length: number): void {
     let rest = parts;
     for (let done = 0; done < length;) {
-      this.#assertOpen('write');
+      if (this.#closing) throw this.#closedError('write');
       try {
         const written = this.#writeSome(rest, position + done, length - done);
         done += written;
@@ -189,7 +189,7 @@ export class NodeFile implements VfsFile {
 
   /** Runs a system call, and retries it after `EINTR`. */
   #attempt<T>(what: VfsOperation, call: () => T): T {
-    this.#assertOpen(what);
+    if (this.#closing) throw this.#closedError(what);
     for (;;) {
       try {
         return call();
@@ -205,7 +205,7 @@ export class NodeFile implements VfsFile {
     what: VfsOperation,
     call: (done: (error: Error | null, result?: T) => void) => void,
   ): Promise<T> {
-    this.#assertOpen(what);
+    if (this.#closing) throw this.#closedError(what);
     this.#underWay++;
     return new Promise<T>((resolve, reject) => {
       const done = (error: Error | null, result?: T): void => {
@@ -222,8 +222,8 @@ export class NodeFile implements VfsFile {
     });
   }
 
-  #assertOpen(what: string): void {
-    if (this.#closing) throw new DleError('DLE_CLOSED', `${what} ${this.path}: the file is closed`);
+  #closedError(what: string): DleError {
+    return new DleError('DLE_CLOSED', `${what} ${this.path}: the file is closed`);
   }
 }
 

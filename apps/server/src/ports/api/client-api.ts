@@ -462,8 +462,9 @@ function forMembersOnly(): DleError {
 
 /** @throws the error that stopped Raft on this node, so that the client asks another node */
 function isLeader({ raft }: Consensus): boolean {
+  if (raft.isLeader) return true;
   if (raft.stopped !== undefined) throw raft.stopped;
-  return raft.isLeader;
+  return false;
 }
 
 /** @throws DleError `DLE_INVALID_ARGUMENT` */

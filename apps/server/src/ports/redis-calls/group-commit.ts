@@ -89,7 +89,7 @@ export class GroupCommit {
     this.#isOnLongString = isOnLongString;
     this.#clock = clock;
     this.#send = send;
-    this.#turnEnd = new TurnTask(clock, () => this.#endTurn());
+    this.#turnEnd = new TurnTask(clock, this.#endTurn);
   }
 
   add(write: RedisWrite): void {
@@ -112,10 +112,10 @@ export class GroupCommit {
     this.#turnEnd.schedule();
   }
 
-  #endTurn(): void {
+  readonly #endTurn = (): void => {
     if (this.#endsWithTurn || !this.#waitForMore()) this.flush();
     this.#endsWithTurn = false;
-  }
+  };
 
   /** Returns whether the open batch waits for more writes. If not, it should be sent now. */
   #waitForMore(): boolean {

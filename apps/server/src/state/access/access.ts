@@ -227,7 +227,7 @@ export class Caller {
 
   /** @throws DleError `DLE_UNAUTHENTICATED` if clients need a token and the caller has none */
   requireToken(): void {
-    if (this.hash === undefined) this.check(EMPTY_STATE, () => {});
+    if (this.hash === undefined && this.#access.isOn) this.check(EMPTY_STATE, () => {});
   }
 
   /** @throws DleError `DLE_UNAUTHENTICATED`, `DLE_FORBIDDEN` */

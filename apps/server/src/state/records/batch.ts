@@ -1,5 +1,5 @@
 import { DleError, MAX_VALUE_BYTES } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 import type { Answer } from '@dle/net';
 import type { Puts } from '@dle/protocol';
 import { MAX_CALL_BYTES, MAX_CALL_KEYS } from '@dle/protocol/internal';
@@ -296,7 +296,7 @@ export class Batch implements LogProposal {
 
   /** Adds an entry and returns its index. */
   add(draft: EntryDraft): number {
-    assert(this.group === undefined, 'an atomic entry group ends its batch');
+    if (this.group !== undefined) throw failedAssertion('an atomic entry group ends its batch');
     const { index } = this;
     const proposal = draft.finishGroup();
     if (proposal !== undefined) {
@@ -321,7 +321,7 @@ export class Batch implements LogProposal {
     this.state.addPuts(puts, this.index);
     this.#parts.push({ puts, slot });
     for (let place = 0; place < puts.count; place++) {
-      const size = recordBytes(puts.keyLengthAt(place), puts.valueLengthAt(place));
+      const size = recordBytes(0, puts.lengthAt(place));
       this.sizes.push(size);
       this.bytes += size;
     }
@@ -360,7 +360,7 @@ export class Batch implements LogProposal {
 
   /** Passes the outcome of the entries on to `writes`. */
   settle(error: DleError | undefined): void {
-    assert(!this.#isSettled, 'a batch has one outcome');
+    if (this.#isSettled) throw failedAssertion('a batch has one outcome');
     this.#isSettled = true;
     for (let place = 0; place < this.writes.length; place++) {
       const isOwn = error === undefined || this.#changing[place] || error.effect === 'none';

@@ -1,9 +1,9 @@
 import { compareBytes, type DleError, isDleError } from '@dle/common';
-import { assert } from '@dle/common/internal';
+import { failedAssertion } from '@dle/common/internal';
 import type { KeyBounds, Puts } from '@dle/protocol';
 import { MAX_CALL_KEYS } from '@dle/protocol/internal';
 import type { LogStore, StoredValue } from '@dle/storage';
-import { NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
+import { type ColdReads, NOT_IN_MEMORY, RecordKind } from '@dle/storage/internal';
 import { unavailable } from '../../base/shared/errors.js';
 import { thresholds } from '../../base/shared/thresholds.js';
 import { FirstKeys } from './first-keys.js';
@@ -28,6 +28,7 @@ export interface AppliedCounts {
  */
 export class LatestState {
   readonly #store: LogStore;
+  readonly #cold: ColdReads;
   readonly #counts: AppliedCounts;
   /** Index of the last entry with a lifetime that was added as pending. */
   #lifetimeIndex = 0;
@@ -45,6 +46,7 @@ export class LatestState {
 
   constructor(store: LogStore, counts: AppliedCounts) {
     this.#store = store;
+    this.#cold = store.cold;
     this.#counts = counts;
     this.#firstKeys = new FirstKeys({
       list: (range, limit) => this.keysInOrder(range, limit),
@@ -84,7 +86,7 @@ export class LatestState {
 
   /** Adds a put, or a delete if `value` is undefined. To be called in log order. */
   addPending(key: Uint8Array, value: Uint8Array | undefined, index: number): void {
-    assert(index >= this.lastIndex, 'records become pending in log order');
+    if (!(index >= this.lastIndex)) throw failedAssertion('records become pending in log order');
     this.#pendingFor(key).add(key, value, index);
     this.lastIndex = index;
     if (isLifetimeKey(key) && isSystemKey(key)) this.#lifetimeIndex = index;
@@ -94,7 +96,7 @@ export class LatestState {
 
   /** Adds an entry for each put, from `firstIndex` on. */
   addPuts(puts: Puts, firstIndex: number): void {
-    assert(firstIndex > this.lastIndex, 'puts become pending in log order');
+    if (!(firstIndex > this.lastIndex)) throw failedAssertion('puts become pending in log order');
     this.#pending.addPuts(puts, firstIndex);
     this.lastIndex = firstIndex + puts.count - 1;
     if (!this.#firstKeys.isEmpty) for (const { key } of puts) this.#firstKeys.added(key);
@@ -223,8 +225,7 @@ export class LatestState {
 
   /** Whether a write should check for cold records that will be read only when it is applied. */
   get looksAhead(): boolean {
-    const { cold } = this.#store;
-    return cold.refuses && cold.isLikely;
+    return this.#cold.refuses && this.#cold.isLikely;
   }
 
   /**
@@ -235,7 +236,7 @@ export class LatestState {
   ): boolean {
     let isCold = false;
     for (const { key, value } of changes) {
-      if (!this.#store.cold.expect(key, false)) continue;
+      if (!this.#cold.expect(key, false)) continue;
       // A new deadline has no old record, but may share its hash with a cold one. A retry would
       // have a later deadline, and so meet another record.
       isCold ||= value === undefined || !(isSystemKey(key) && isDeadlineKey(key));
@@ -250,7 +251,7 @@ export class LatestState {
 
   /** Whether a read of `key` would wait for the disk. */
   isCold(key: Uint8Array): boolean {
-    return this.#store.cold.isCold(key, true);
+    return this.#cold.isCold(key, true);
   }
 
   /** Does the same as `read`, but copies a large value only on demand, within the current task. */

@@ -20,11 +20,13 @@ export interface PutEntries {
 export function writePuts(builder: EntryBatchBuilder, { puts, slot }: PutEntries): void {
   for (let place = 0; place < puts.count; place++) {
     if (place > 0) builder.endEntry();
+    const keyLength = puts.keyLengthAt(place);
+    const valueLength = puts.lengthAt(place) - keyLength;
     builder.putChecked(
       puts.bytes,
       puts.payloadAt(place),
-      puts.keyLengthAt(place),
-      puts.valueLengthAt(place),
+      keyLength,
+      valueLength,
       puts.checksumAt(place),
     );
     if (place === 0 && slot?.begun !== undefined) builder.put(slot.key, slot.begun);

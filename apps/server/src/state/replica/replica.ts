@@ -96,11 +96,13 @@ export class StoreMachine implements StateMachine {
   readonly knowsResults = true;
   readonly #components: StoreMachineComponents;
   readonly #applied: (index: number) => void;
+  readonly #entries: LogStore['log']['entries'];
 
   /** `applied` is called with the applied index after entries have been applied. */
   constructor(components: StoreMachineComponents, applied: (index: number) => void) {
     this.#components = components;
     this.#applied = applied;
+    this.#entries = components.store.log.entries;
   }
 
   get appliedIndex(): number {
@@ -122,7 +124,7 @@ export class StoreMachine implements StateMachine {
   /** Returns how far entries can be applied without waiting for the old records of their keys. */
   readyUpTo(index: number, retry: () => void): number {
     const { store, clock } = this.#components;
-    const ready = store.cold.readyUpTo(store.log.entries, store.appliedIndex, index);
+    const ready = store.cold.readyUpTo(this.#entries, store.appliedIndex, index);
     if (ready.loaded !== undefined) void ready.loaded.then(retry);
     else if (ready.index < index) clock.defer(retry);
     return ready.index;
@@ -130,7 +132,7 @@ export class StoreMachine implements StateMachine {
 
   apply(index: number): void {
     const { store, feed } = this.#components;
-    const hasMarks = (store.log.entries.opaqueIndexes.at(-1) ?? 0) > store.appliedIndex;
+    const hasMarks = (this.#entries.opaqueIndexes.at(-1) ?? 0) > store.appliedIndex;
     if (hasMarks) this.#applyMarked(index);
     else feed.apply(index);
     this.#applied(index);
@@ -144,7 +146,7 @@ export class StoreMachine implements StateMachine {
     const { store, feed, busy } = this.#components;
     busy?.begin();
     try {
-      for (const marked of store.log.entries.opaqueIndexes) {
+      for (const marked of this.#entries.opaqueIndexes) {
         if (marked <= store.appliedIndex || marked >= index) continue;
         busy?.renew();
         feed.apply(marked);

@@ -1,5 +1,5 @@
 import { type Clock, DleError, isDleError } from '@dle/common';
-import { assert, memoryScale, TurnTask } from '@dle/common/internal';
+import { failedAssertion, memoryScale, TurnTask } from '@dle/common/internal';
 import type { FairTurns } from '@dle/net';
 import type { LogProposal, RaftNode } from '@dle/raft';
 import type { Busy } from '../../base/shared/busy.js';
@@ -79,8 +79,8 @@ export class WriteQueue {
   readonly #cold: ColdWrites;
   readonly #turnEnd: TurnTask;
   #queue: (Write | EncodedWrites)[] = [];
-  /** When the queue got its first write, or last made progress. */
-  #queuedSince = 0;
+  /** Since when the queue has made no progress. `run` sets it if it leaves writes behind. */
+  #stalledSince: number | undefined;
   #readOnly: ReadOnlyWrites[] = [];
   /** The number of writes that wait for the outcome of their batch, and its `heldBytes`. */
   #unsettled = 0;
@@ -103,9 +103,9 @@ export class WriteQueue {
 
   constructor(components: WriteQueueComponents) {
     this.#components = components;
-    this.#turnEnd = new TurnTask(components.clock, () => this.run());
+    this.#turnEnd = new TurnTask(components.clock, this.run);
     this.#cold = new ColdWrites(components.disk, (writes) => {
-      if (this.isEmpty) this.#queuedSince = components.patientClock.now();
+      if (this.isEmpty) this.#stalledSince = undefined;
       this.#queue = [...writes, ...this.#queue];
       this.schedule();
     });
@@ -127,14 +127,13 @@ export class WriteQueue {
   }
 
   push(write: Write | EncodedWrites): void {
-    if (this.isEmpty) this.#queuedSince = this.#components.patientClock.now();
-    this.#queue.push(write);
+    if (this.#queue.push(write) === 1) this.#stalledSince = undefined;
     this.#turnEnd.schedule();
   }
 
   /** Evaluates the queue at the end of this turn of the event loop. */
   schedule(): void {
-    if (!this.isEmpty) this.#turnEnd.schedule();
+    if (this.#queue.length > 0) this.#turnEnd.schedule();
   }
 
   /** To be called when more entries have been applied. */
@@ -142,7 +141,7 @@ export class WriteQueue {
     const appliedIndex = this.#components.state.applied();
     if (this.#heldUntil > 0 && this.#heldUntil <= appliedIndex) {
       this.#heldUntil = 0;
-      this.#queuedSince = this.#components.patientClock.now();
+      this.#stalledSince = undefined;
       this.schedule();
     }
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.index <= appliedIndex) {
@@ -157,7 +156,7 @@ export class WriteQueue {
     while (this.#readOnly.length > 0 && this.#readOnly[0]!.since < before) {
       this.#settle(this.#readOnly.shift()!.batch, error);
     }
-    if (!this.isEmpty && this.#queuedSince < before) {
+    if (this.#stalledSince !== undefined && this.#stalledSince < before) {
       for (const write of this.#queue.splice(0)) write.settle(error);
     }
   }
@@ -180,15 +179,15 @@ export class WriteQueue {
   }
 
   /** Evaluates the queue at once, as far as the time of this turn allows. */
-  run(): void {
-    const { raft, isReady, state, clock, busy } = this.#components;
+  readonly run = (): void => {
+    const { raft, isReady, state, clock, patientClock, busy } = this.#components;
     if (this.#isEvaluating) return;
     this.#isEvaluating = true;
     busy.begin();
     this.#sliceEndsAt = clock.now() + MIN_SLICE_MS;
     try {
-      while (!this.isEmpty) {
-        const end = this.#closed ?? raft.stopped ?? (raft.isLeader ? undefined : leaderChanged());
+      while (this.#queue.length > 0) {
+        const end = this.#closed ?? (raft.isLeader ? undefined : (raft.stopped ?? leaderChanged()));
         if (end !== undefined) {
           this.fail(end);
           return;
@@ -203,18 +202,19 @@ export class WriteQueue {
         }
         const batch = this.#nextBatch();
         this.#propose(batch, clock.now() - this.#sliceEndsAt > LONG_BATCH_MS);
-        if (this.isEmpty) return;
+        if (this.#queue.length === 0) return;
         if (this.#isTurnOver() || this.#awaitsOutcomes) {
-          this.#queuedSince = this.#components.patientClock.now();
+          this.#stalledSince = undefined;
           this.schedule();
           return;
         }
       }
     } finally {
+      if (this.#queue.length > 0) this.#stalledSince ??= patientClock.now();
       this.#isEvaluating = false;
       busy.end();
     }
-  }
+  };
 
   get #awaitsOutcomes(): boolean {
     if (this.#unsettledBytes >= thresholds.unansweredBytes) return true;
@@ -265,8 +265,9 @@ export class WriteQueue {
   #nextBatch(): Batch {
     const { raft, state } = this.#components;
     const { lastIndex, term } = raft.core;
-    assert(state.lastIndex === lastIndex, 'a batch builds on the whole log');
-    assert(!state.lacksGroup, 'a batch waits until an atomic entry group is applied');
+    if (state.lastIndex !== lastIndex) throw failedAssertion('a batch builds on the whole log');
+    if (state.lacksGroup)
+      throw failedAssertion('a batch waits until an atomic entry group is applied');
     // On a full disk, each write gets its own batch. Deletes are then accepted while puts are
     // refused.
     const isAlone = raft.refusal !== undefined || raft.core.isClusterFull;
@@ -323,7 +324,8 @@ export class WriteQueue {
         else for (const write of writes) write.settle(refusal);
         return;
       }
-      assert(batch.index === raft.core.lastIndex + 1, 'a batch has the indexes that it expected');
+      if (batch.index !== raft.core.lastIndex + 1)
+        throw failedAssertion('a batch has the indexes that it expected');
       this.#count(batch, 1);
       batch.accepted();
       if (isLong) this.#holdUntil(raft.core.lastIndex);
