@@ -2,6 +2,7 @@
 
 export { VERSION_FOR } from './base/shared/cluster-version.js';
 export { Thresholds, thresholds } from './base/shared/thresholds.js';
+export { START_FLAGS } from './cli/start-flags.js';
 export { describeLosses, repairNode } from './cluster/backup/repair-node.js';
 export {
   createStore,

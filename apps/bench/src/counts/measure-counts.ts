@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { untilAborted } from '@dle/common/internal';
+import { START_FLAGS } from '@dle/server/internal';
 import { ProcessCluster } from '@dle/server/testing';
 import { CHECKOUT, findBuild } from '../builds.js';
 import type { BenchComponents } from '../in-turns.js';
@@ -104,7 +105,10 @@ async function start(
     const cluster = await ProcessCluster.create({ dataDir: directory, redis: true, launcher });
     stack.defer(() => cluster.destroy());
     const program = join(build, 'apps/server/bin/dle-server.js');
-    for (const one of cluster.servers) one.start(program, meterFlags(socketOf(one.options.id)));
+    // A node that has preloaded the meters would not restart with its usual flags.
+    for (const one of cluster.servers) {
+      one.start(program, [...START_FLAGS, ...meterFlags(socketOf(one.options.id))]);
+    }
     const leader = await cluster.leader();
     await cluster.converged();
     for (const { options, pid } of cluster.servers) {
