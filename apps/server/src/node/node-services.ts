@@ -38,17 +38,17 @@ export interface NodeServices {
 }
 
 /**
- * Starts the services of a node. `membership` returns that of the newest configuration.
+ * Starts the services of a node.
  *
  * @throws DleError `DLE_INVALID_ARGUMENT`, `DLE_ADDRESS_IN_USE`
  */
 export async function openServices(
   components: IdentifyComponents & LowerLimits & { readonly random: Random },
   options: ResolvedOptions,
-  membership: AccessComponents['membership'],
+  roster: AccessComponents['roster'],
 ): Promise<NodeServices> {
   const refused = (): void => void metrics.authFailures++;
-  const access = new Access({ membership, refused });
+  const access = new Access({ roster, refused });
   const credentials = await Credentials.load(components, options, (tokens) =>
     access.setAdminTokens(tokens),
   );

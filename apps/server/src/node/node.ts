@@ -121,7 +121,7 @@ export class DleNode {
     const { vfs = new NodeVfs() } = components;
     const { id, host, port, advertise } = options;
     const roster = new Roster();
-    const services = await openServices(components, options, () => roster.membership);
+    const services = await openServices(components, options, roster);
     const { sockets = services.credentials.sockets } = components;
     // A real thread can use only the network of this machine, not injected sockets.
     const { startBeatThread = components.sockets ? undefined : startHeartbeatWorker } = components;

@@ -109,7 +109,7 @@ it('changes nothing if a later operation of a transaction is refused', async () 
 describe('a call whose token was revoked before its repetition', () => {
   // The cluster requires tokens, and does not know this one.
   const revoked = new Access({
-    membership: () => ({ wantsTokens: true }),
+    roster: { membership: { wantsTokens: true } },
     refused: () => {},
   }).callerWith('revoked');
 

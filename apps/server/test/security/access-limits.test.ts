@@ -98,7 +98,7 @@ it('tokens do not become required if the last one is revoked while another is cr
         }),
     },
   } as unknown as Consensus;
-  const access = new Access({ membership: () => ({ wantsTokens: true }), refused: () => {} });
+  const access = new Access({ roster: { membership: { wantsTokens: true } }, refused: () => {} });
   const components = { access, clock: systemClock, random: new SeededRandom(1) };
   const caller = access.callerWith('token');
   const added = { hash: '', role: 'admin', note: '', createdAt: 0 };

@@ -32,7 +32,9 @@ export class CoreRunner {
   #jumps: number | undefined;
   isStepping = false;
   isStopped = false;
-  #timer: { readonly due: number; readonly cancel: () => void } | undefined;
+  /** When the timer is due. Infinite if there is none. */
+  #dueAt = Number.POSITIVE_INFINITY;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(
     core: RaftCore,
@@ -75,7 +77,11 @@ export class CoreRunner {
     this.now = event.now;
     try {
       if (this.#busyTime.heldUpMs !== this.#told.heldUpMs) this.#tellBusyTime(event.now);
-      if (this.#needsLease(event)) this.#tellClockJump(event.now);
+      const needsLease =
+        event.type === 'message'
+          ? event.message.type === 'readIndexRequest' && event.message.byLease === true
+          : event.type === 'read' && allowsLease(event.level) && this.#core.role === 'leader';
+      if (needsLease) this.#tellClockJump(event.now);
       for (const effect of this.#core.step(event)) this.#handlers.execute(effect);
     } catch (thrown) {
       this.#handlers.failed(DleError.from(thrown));
@@ -83,7 +89,10 @@ export class CoreRunner {
       this.isStepping = false;
     }
     if (this.isStopped) return;
-    this.#setTimer(this.#core.deadline);
+    // Deadlines move with almost every step, mostly to a later time. The timer is therefore replaced
+    // only by an earlier one, and otherwise sends an early tick, which does no harm.
+    const { deadline } = this.#core;
+    if (deadline < this.#dueAt) this.#setTimer(deadline);
     this.#handlers.stepped(event);
   }
 
@@ -101,14 +110,7 @@ export class CoreRunner {
 
   stop(): void {
     this.isStopped = true;
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
-
-  #needsLease(event: Event): boolean {
-    if (event.type === 'read') return allowsLease(event.level) && this.#core.role === 'leader';
-    if (event.type !== 'message' || event.message.type !== 'readIndexRequest') return false;
-    return event.message.byLease === true;
+    this.#cancelTimer?.();
   }
 
   /**
@@ -132,19 +134,14 @@ export class CoreRunner {
     for (const effect of effects) this.#handlers.execute(effect);
   }
 
-  /**
-   * Deadlines move with almost every step, mostly to a later time. The timer is therefore replaced
-   * only by an earlier one, and otherwise sends an early tick, which does no harm.
-   */
-  #setTimer(due: number): void {
-    if (due === Number.POSITIVE_INFINITY) return;
-    if (this.#timer !== undefined && this.#timer.due <= due) return;
-    this.#timer?.cancel();
-    const tick = (): void => {
-      this.#timer = undefined;
-      this.step({ type: 'tick', now: this.#clock.now() });
-    };
-    const cancel = this.#clock.setTimer(tick, Math.max(0, due - this.#clock.now()));
-    this.#timer = { due, cancel };
+  #setTimer(dueAt: number): void {
+    this.#cancelTimer?.();
+    this.#dueAt = dueAt;
+    this.#cancelTimer = this.#clock.setTimer(this.#tick, Math.max(0, dueAt - this.#clock.now()));
   }
+
+  readonly #tick = (): void => {
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    this.step({ type: 'tick', now: this.#clock.now() });
+  };
 }

@@ -40,11 +40,9 @@ export class FullLogPolicy {
     }
   }
 
-  /** Checks for free space after each step of the core. */
-  onStep(): void {
-    const { core, space } = this.#components;
-    if (space.refusal === undefined && !core.isFull) return;
-    space.retry();
+  /** Checks for free space. To be called after each step of the core while the log is full. */
+  retry(): void {
+    this.#components.space.retry();
     this.#reportDiskSpace();
   }
 

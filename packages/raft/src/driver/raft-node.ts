@@ -443,7 +443,7 @@ export class RaftNode<P extends Proposal> {
       this.#configurationListener(configuration);
     }
     this.#calls.change.stepped(this.#core);
-    this.#fullLog.onStep();
+    if (this.#space.refusal !== undefined || this.#core.isFull) this.#fullLog.retry();
     // The log grows only by flushes, and ticks notice the other reasons soon enough.
     const mayBeDue =
       event.type === 'flushed' || event.type === 'tick' || this.#space.refusal !== undefined;

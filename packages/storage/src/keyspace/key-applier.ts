@@ -277,7 +277,7 @@ export class KeyApplier {
     to: number,
     { slot, shift, onFound, onCounted }: ApplyContext,
   ): void {
-    const record = new RecordView(bytes);
+    let record: RecordView | undefined;
     for (let at = from; at < to; at = record.end) {
       if (this.#native !== undefined) {
         const { lookup, results } = this.#native;
@@ -287,6 +287,7 @@ export class KeyApplier {
         this.#index.grewBy(added - (counted - added));
         const isHeard = onCounted !== undefined || (onFound !== undefined && counted > added);
         for (let place = 0; place < counted && isHeard; place++) {
+          record ??= new RecordView(bytes);
           record.moveTo(this.#counted[place]!);
           const isPut = record.kind === RecordKind.put;
           if (!isPut) onFound?.(record.index, true);
@@ -294,6 +295,7 @@ export class KeyApplier {
         }
         if (at === to) return;
       }
+      record ??= new RecordView(bytes);
       record.moveTo(at);
       if (record.kind === RecordKind.put) {
         const { key } = record;

@@ -124,7 +124,9 @@ export class EntryBatchBuilder {
   /** Finishes the entry that consists of the records since the last call. */
   endEntry(): void {
     if (!(this.#recordsInEntry > 0)) throw failedAssertion('an entry has at least one record');
-    this.#endRecord(FLAG_LAST_OF_ENTRY);
+    const at = this.#lastRecord;
+    if (this.#native === undefined) sealRecord(this.#bytes, this.#view, at, FLAG_LAST_OF_ENTRY);
+    else setFlags(this.#view, at, FLAG_LAST_OF_ENTRY);
     this.count = this.#starts.push(this.#length) - 1;
     this.#recordsInEntry = 0;
   }
@@ -193,7 +195,9 @@ export class EntryBatchBuilder {
       throw new DleError('DLE_INVALID_ARGUMENT', `more than ${batchBytes} bytes in one batch`);
     }
     if (end > this.#bytes.length) this.#grow(end);
-    if (this.#recordsInEntry > 0) this.#endRecord(0);
+    if (this.#recordsInEntry > 0 && this.#native === undefined) {
+      sealRecord(this.#bytes, this.#view, this.#lastRecord, 0);
+    }
     writeRecord(this.#view, offset, {
       kind,
       namespace,
@@ -209,12 +213,6 @@ export class EntryBatchBuilder {
     this.#recordsInEntry++;
     this.#length = end;
     return payload;
-  }
-
-  #endRecord(flags: number): void {
-    const at = this.#lastRecord;
-    if (this.#native === undefined) sealRecord(this.#bytes, this.#view, at, flags);
-    else setFlags(this.#view, at, flags);
   }
 
   #grow(needed: number): void {

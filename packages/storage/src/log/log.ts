@@ -333,7 +333,7 @@ export class Log {
     if (!(index <= this.entries.lastIndex))
       throw failedAssertion(`cannot commit entry ${index}: the log ends at ${this.lastIndex}`);
     if (index <= this.entries.commit) return;
-    this.entries.setCommit(index);
+    this.entries.commit = index;
     this.#idle.touch();
   }
 

@@ -23,6 +23,7 @@ const CANNOT_ALLOCATE = new Set(['EOPNOTSUPP', 'ENOTSUP', 'ENOSYS', 'EINVAL']);
 export class NodeFile implements VfsFile {
   readonly path: string;
   readonly descriptor: number;
+  readonly #native = nativeBinding();
   #inode: Pick<fs.BigIntStats, 'dev' | 'ino'> | undefined;
   #lastWriteBytes = 0;
   #underWay = 0;
@@ -50,7 +51,7 @@ export class NodeFile implements VfsFile {
       const { dev, ino } = this.#inode;
       // This runs for each flush. The addon is faster than `statSync`, which spends more time on
       // building its result than on the system call.
-      if (nativeBinding()?.leadsTo(this.path, dev, ino) === 1) return true;
+      if (this.#native?.leadsTo(this.path, dev, ino) === 1) return true;
       const found = fs.statSync(this.path, { bigint: true });
       return found.ino === ino && found.dev === dev;
     } catch {
@@ -160,7 +161,7 @@ export class NodeFile implements VfsFile {
 
   /** Allocates space without writing. Returns false if the system does not support that. */
   #setAside(position: number, length: number): boolean {
-    const native = nativeBinding();
+    const native = this.#native;
     if (native === undefined || length === 0) return false;
     return this.#attempt('allocate', () => {
       const outcome = native.preallocate(this.descriptor, position, length);
@@ -172,7 +173,7 @@ export class NodeFile implements VfsFile {
   }
 
   #writeSome(parts: readonly Uint8Array[], position: number, length: number): number {
-    const native = length <= GATHERED.length ? nativeBinding() : undefined;
+    const native = length <= GATHERED.length ? this.#native : undefined;
     if (native !== undefined) {
       let end = 0;
       for (const part of parts) {

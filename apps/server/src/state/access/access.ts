@@ -27,8 +27,10 @@ interface CachedPermissions {
 }
 
 export interface AccessComponents {
-  /** What the newest configuration of the cluster says about tokens. */
-  readonly membership: () => Pick<Membership, 'wantsTokens' | 'adminHashes'> | undefined;
+  /** Knows what the newest configuration of the cluster says about tokens. */
+  readonly roster: {
+    readonly membership?: Pick<Membership, 'wantsTokens' | 'adminHashes'> | undefined;
+  };
   /** Called for each refused request. */
   readonly refused: () => void;
 }
@@ -61,7 +63,7 @@ export class Access {
 
   /** Whether clients need a token. */
   get isOn(): boolean {
-    return this.#ownTokens.size > 0 || this.#components.membership()?.wantsTokens === true;
+    return this.#ownTokens.size > 0 || this.#components.roster.membership?.wantsTokens === true;
   }
 
   /** Whether this node knows an administrator token from settings. */
@@ -121,7 +123,7 @@ export class Access {
   /** The administrator tokens of this node's settings, or else those of the other members'. */
   get #adminTokens(): ReadonlySet<string> {
     const shared =
-      this.#ownTokens.size > 0 ? undefined : this.#components.membership()?.adminHashes;
+      this.#ownTokens.size > 0 ? undefined : this.#components.roster.membership?.adminHashes;
     return shared ? this.#sharedTokens.getOrInsertComputed(shared, textsOf) : this.#ownTokens;
   }
 
