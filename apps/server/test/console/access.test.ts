@@ -144,7 +144,7 @@ it('a search for changes ends in time, and says that it has left some out', asyn
 it('a node that is opening its data tells a page to ask another one', async () => {
   const [port] = await freePorts(1);
   const parts = { clock: systemClock, random: systemRandom, logger: silentLogger };
-  const services = await openServices(parts, resolveOptions({ http: port! }), () => undefined);
+  const services = await openServices(parts, resolveOptions({ http: port! }), {});
   onTestFinished(() => services.close());
   expect((await ask(`http://127.0.0.1:${port}/console/cluster`)).status).toBe(503);
 });

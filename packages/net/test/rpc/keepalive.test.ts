@@ -18,8 +18,8 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 test('a connection with traffic needs no pings', async () => {
   const { clock, keepalive, log } = world();
   for (let tick = 0; tick < 10; tick++) {
-    keepalive.received();
-    keepalive.sent();
+    keepalive.hasReceived = true;
+    keepalive.hasSent = true;
     clock.pass(100);
     await turn();
   }
@@ -42,7 +42,7 @@ test('a connection that answers pings stays alive', async () => {
   const { clock, keepalive, log } = world();
   clock.pass(200);
   for (let tick = 0; tick < 10; tick++) {
-    keepalive.received();
+    keepalive.hasReceived = true;
     clock.pass(100);
     await turn();
   }
@@ -53,7 +53,7 @@ test('a side that only receives sends a ping each interval', () => {
   const { clock, keepalive, log } = world();
   clock.pass(100);
   for (let tick = 0; tick < 3; tick++) {
-    keepalive.received();
+    keepalive.hasReceived = true;
     clock.pass(100);
   }
   expect(log).toEqual(['ping', 'ping', 'ping']);
@@ -63,18 +63,18 @@ test('data that arrived while the process was stopped keeps the connection alive
   const { clock, keepalive, log } = world();
   clock.pass(300);
   // The timer was late. The data in the socket is read in the same event-loop turn.
-  keepalive.received();
+  keepalive.hasReceived = true;
   await turn();
   expect(log.some((line) => line.startsWith('dead'))).toBe(false);
 });
 
 test('a side that is too busy to read sends pings and does not close the connection', async () => {
   const { clock, keepalive, log } = world();
-  keepalive.setPaused(true);
+  keepalive.isPaused = true;
   clock.pass(1_000);
   await turn();
   expect(log).toEqual(Array(9).fill('ping'));
-  keepalive.setPaused(false);
+  keepalive.isPaused = false;
   clock.pass(200);
   await turn();
   expect(log.at(-1)).toBe('dead 200');

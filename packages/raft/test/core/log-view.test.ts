@@ -116,9 +116,9 @@ describe('LogView', () => {
           expect(log.baseAt(index)).toMatchObject({ index, term: dumb.termAt(index) });
           expect(log.baseAt(index).configuration?.index).toBe(before?.index);
           if (index === baseIndex) return;
-          expect(log.lastWithin(index, at)).toBe(dumb.lastWithin(index, at));
-          const first = Math.max(baseIndex + 1, dumb.firstWithin(index, at));
-          expect(log.firstWithin(index, at)).toBe(first);
+          expect(log.sizes.lastWithin(index, at)).toBe(dumb.lastWithin(index, at));
+          const first = Math.max(baseIndex + 1, dumb.sizes.firstWithin(index, at));
+          expect(log.sizes.firstWithin(index, at)).toBe(first);
           const bytes = dumb.entries.slice(index - 1).reduce((sum, entry) => sum + entry.bytes, 0);
           expect(log.bytesBetween(index, length)).toBe(bytes);
         },
@@ -172,6 +172,6 @@ describe('LogView', () => {
       log.appendOne(1 + Math.floor(index / 1e5), 100);
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(10e6);
     expect(log.bytesBetween(500_001, 1_000_000)).toBe(50e6);
-    expect(log.lastWithin(900_000, 1_000)).toBe(900_009);
+    expect(log.sizes.lastWithin(900_000, 1_000)).toBe(900_009);
   });
 });
