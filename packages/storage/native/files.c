@@ -17,6 +17,7 @@
 #ifdef __linux__
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #endif
 
@@ -141,11 +142,11 @@ static napi_value free_bytes(napi_env env, napi_callback_info info) {
 }
 
 /*
- * leadsTo(path, device, inode). Makes the system call directly, because glibc exports stat only
- * since 2.33. On x64 and arm64, the kernel and the C libraries have the same struct stat.
+ * leadsTo(path, device, inode). It asks only for the inode. Since Linux 6.13, a read of the times
+ * of a file makes its next write change the inode, and a flush may then have to write that, too.
  */
 static napi_value leads_to(napi_env env, napi_callback_info info) {
-#if defined(__linux__) && (defined(__x86_64__) || defined(__aarch64__))
+#if defined(SYS_statx) && defined(STATX_INO)
   napi_value arguments[3];
   size_t given = 3, length;
   /* The buffer is larger than PATH_MAX, so the kernel refuses a path that was truncated to fit. */
@@ -159,9 +160,12 @@ static napi_value leads_to(napi_env env, napi_callback_info info) {
     napi_throw_type_error(env, NULL, "the arguments are not a path and two bigints");
     return NULL;
   }
-  struct stat found;
-  if (syscall(SYS_newfstatat, (long)AT_FDCWD, path, &found, 0L) != 0) return outcome(env, -errno);
-  return outcome(env, found.st_dev == device && found.st_ino == inode);
+  struct statx found;
+  if (syscall(SYS_statx, (long)AT_FDCWD, path, 0L, (long)STATX_INO, &found) != 0) {
+    return outcome(env, -errno);
+  }
+  const bool is_on_device = makedev(found.stx_dev_major, found.stx_dev_minor) == device;
+  return outcome(env, is_on_device && found.stx_ino == inode);
 #else
   (void)info;
   return outcome(env, -ENOTSUP);

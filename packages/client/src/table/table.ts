@@ -281,8 +281,13 @@ export class Table<Row, Input, Key extends Tuple, By> extends OrderedRecords<Row
     const { keys, components } = this.#table;
     const empty = { range: { prefix: keys.records }, absent: true } as const;
     const drop = { if: [empty], do: [{ deleteRange: { prefix: keys.start } }] };
-    do await this.clear([] as Tuple as Prefix<Key>, options);
-    while (!(await components.client.txn(drop, options)).succeeded);
+    let deleted = 0;
+    try {
+      do deleted += await this.clear([] as Tuple as Prefix<Key>, options);
+      while (!(await components.client.txn(drop, options)).succeeded);
+    } catch (thrown) {
+      throw afterDeletes(thrown, deleted, 'records');
+    }
   }
 
   /**

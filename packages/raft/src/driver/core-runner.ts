@@ -89,7 +89,7 @@ export class CoreRunner {
       this.isStepping = false;
     }
     if (this.isStopped) return;
-    // Deadlines move with almost every step, mostly to a later time. The timer is therefore replaced
+    // Deadlines move with almost every step, mostly to a later time. So the timer is replaced
     // only by an earlier one, and otherwise sends an early tick, which does no harm.
     const { deadline } = this.#core;
     if (deadline < this.#dueAt) this.#setTimer(deadline);

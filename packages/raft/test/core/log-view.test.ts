@@ -117,7 +117,7 @@ describe('LogView', () => {
           expect(log.baseAt(index).configuration?.index).toBe(before?.index);
           if (index === baseIndex) return;
           expect(log.sizes.lastWithin(index, at)).toBe(dumb.lastWithin(index, at));
-          const first = Math.max(baseIndex + 1, dumb.sizes.firstWithin(index, at));
+          const first = Math.max(baseIndex + 1, dumb.firstWithin(index, at));
           expect(log.sizes.firstWithin(index, at)).toBe(first);
           const bytes = dumb.entries.slice(index - 1).reduce((sum, entry) => sum + entry.bytes, 0);
           expect(log.bytesBetween(index, length)).toBe(bytes);

@@ -43,7 +43,7 @@ export class IdleFrames {
 
     writer.onFlushed.add((sequence) => {
       const { accepted, rolledAt } = writer;
-      // A segment that was just sealed gets an idle frame after it, unless another frame is pending.
+      // An idle frame follows a segment that was just sealed, unless another frame is pending.
       const isSealed = sequence >= accepted && rolledAt > this.#recorded.sequence;
       if (isSealed && !this.#isStopped) this.#tryToAppend();
       if (sequence === this.#recorded.sequence) this.#settle();

@@ -49,8 +49,8 @@ export class NodeFile implements VfsFile {
     try {
       this.#inode ??= this.#stats();
       const { dev, ino } = this.#inode;
-      // This runs for each flush. The addon is faster than `statSync`, which spends more time on
-      // building its result than on the system call.
+      // This runs for each flush. `statSync` also reads the times of the file, which slows down the
+      // next flush.
       if (this.#native?.leadsTo(this.path, dev, ino) === 1) return true;
       const found = fs.statSync(this.path, { bigint: true });
       return found.ino === ino && found.dev === dev;

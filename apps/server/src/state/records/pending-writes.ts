@@ -1,5 +1,6 @@
 import type { Puts } from '@dle/protocol';
 import { hashOf } from '../../base/shared/key-hash.js';
+import { systemKeyAmong } from './put-entries.js';
 import { isSystemKey } from './system-keys.js';
 
 /** A record that is in the log, or is about to be appended, and may not be applied yet. */
@@ -58,9 +59,10 @@ export class PendingWrites {
     this.#link(write);
   }
 
-  /** Does the same as `add` for each put, from `firstIndex` on. None has a key of the cluster. */
+  /** Does the same as `add` for each put, with the indexes from `firstIndex` on. */
   addPuts(puts: Puts, firstIndex: number): void {
     this.#puts.push({ puts, firstIndex });
+    if (systemKeyAmong(puts) !== undefined) this.#enterPuts();
   }
 
   /** Forgets the entries up to `index`. The puts of a request may stay until its last one goes. */
