@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { DELETE_KEY, typed } from '@dle/client';
 import { onVirtualTime, world } from '@dle/virtual/testing';
-import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { INVALID, ISSUES, Issue, issue, keysOf, start, WHOLE } from './support.js';
 
@@ -163,6 +163,21 @@ describe('a table', () => {
     expect(effect).toBe('unknown');
     expect(details.deleted).toBeGreaterThan(0);
     expect(await issues.count()).toBeLessThanOrEqual(1_500 - details.deleted);
+  });
+
+  it('says how many records a drop has deleted before its last step failed', async () => {
+    const { db, issues } = await start();
+    await db.transact((tx) => {
+      for (let id = 0; id < 10; id++) tx.insert(issues, issue(id));
+    });
+    const stop = new AbortController();
+    vi.spyOn(db, 'txn').mockImplementationOnce((...call) => {
+      stop.abort();
+      return db.txn(...call);
+    });
+    const failure = { code: 'DLE_ABORTED', effect: 'unknown', details: { deleted: 10 } };
+    await expect(issues.drop({ signal: stop.signal })).rejects.toMatchObject(failure);
+    expect(await issues.count()).toBe(0);
   });
 
   it('needs a role for its own prefix, whose reads follow no link out of it', async () => {

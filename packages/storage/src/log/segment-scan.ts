@@ -59,6 +59,7 @@ export async function scanSegment(
     if (header.length > STORE_LIMITS.batchBytes || end > reader.size) break;
     const origin = { name: segment.path, offset: offset + FRAME_HEADER_BYTES };
     const records = await reader.read(origin.offset, header.length);
+    if (records.length < header.length) break;
     try {
       if (!takes(header, records, origin)) visit(readFrame(header, records, origin));
     } catch (thrown) {

@@ -10,7 +10,7 @@ import {
   type SegmentHeader,
   segmentName,
 } from '../log/segment-header.js';
-import { type ScannedFrame, scanSegment } from '../log/segment-scan.js';
+import { type ScanEnd, type ScannedFrame, scanSegment } from '../log/segment-scan.js';
 import type { ReadOnlyVfs } from '../vfs/read-only-vfs.js';
 import type { VfsFile } from '../vfs/vfs.js';
 import type { StoreParts } from './store-parts.js';
@@ -119,23 +119,31 @@ export class LogTailer {
     beforeFrame: () => void,
   ): Promise<void> {
     const { log } = this.#parts;
-    const reader = new ChunkReader(this.#inThisThread(file), READ_BYTES, FIRST_READ_BYTES);
-    const segment = { id, path: file.path, from };
-    await scanSegment(reader, segment, log.followedEnd, lastSequence, (frame) => {
-      beforeFrame();
-      this.#add(frame);
-    });
+    const scan = (offset: number, size: number): Promise<ScanEnd> => {
+      const reader = new ChunkReader(this.#inThisThread(file, size), READ_BYTES, FIRST_READ_BYTES);
+      const segment = { id, path: file.path, from: offset };
+      return scanSegment(reader, segment, log.followedEnd, lastSequence, (frame) => {
+        beforeFrame();
+        this.#add(frame);
+      });
+    };
+    // The writer allocates space ahead, so the known size is mostly enough. Asking for the size
+    // also reads the times of the file, which slows down the next flush of the writer.
+    const { offset } = await scan(from, id === log.lastSegment ? this.#countedBytes : 0);
+    if (log.followedEnd.sequence >= lastSequence) return;
+    const size = file.size();
+    await scan(offset, size);
     if (id !== log.lastSegment) return;
-    log.space.adjust(0, reader.size - this.#countedBytes);
-    this.#countedBytes = reader.size;
+    log.space.adjust(0, size - this.#countedBytes);
+    this.#countedBytes = size;
   }
 
   /** New frames are in the page cache, so the thread pool would take longer than their reading. */
-  #inThisThread(file: VfsFile): ReadableFile {
+  #inThisThread(file: VfsFile, size: number): ReadableFile {
     const { slices } = this.#parts.ordered;
     return {
       path: file.path,
-      size: () => file.size(),
+      size: () => size,
       read: async (target, position) => slices.deliver(file.readSync(target, position)),
       close: () => file.close(),
     };
