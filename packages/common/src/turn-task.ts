@@ -19,6 +19,7 @@ const agendas = new WeakMap<Clock, Agenda>();
  * written in one turn. No task runs twice in a turn, so sockets and timers are always served.
  */
 export class TurnTask {
+  /** Its owner clears this if it has done the work early. The task then does not run. */
   isScheduled = false;
   readonly #agenda: Agenda;
   readonly #run: () => void;
@@ -54,6 +55,7 @@ export class TurnTask {
     try {
       while (at < waiting.length) {
         const task = waiting[at++]!;
+        if (!task.isScheduled) continue;
         if (task.#lastTurn === turns) later.push(task);
         else {
           task.#lastTurn = turns;

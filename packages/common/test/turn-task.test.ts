@@ -39,6 +39,18 @@ it('lets the event loop turn between tasks that schedule each other for ever', (
   for (let round = 0; round < 3; round++) expect(turn()).toEqual(['ping', 'pong']);
 });
 
+it('skips a task whose work was done early, and runs it once if it is scheduled again', () => {
+  const { deferred, task, turn } = eventLoop();
+  const [done, again] = [task('done'), task('again')];
+  for (const one of [done, again]) {
+    one.schedule();
+    one.isScheduled = false;
+  }
+  again.schedule();
+  expect(turn()).toEqual(['again']);
+  expect(deferred).toEqual([]);
+});
+
 it('loses no task behind one that throws', () => {
   const { task, turn } = eventLoop();
   task('broken', () => JSON.parse('{')).schedule();

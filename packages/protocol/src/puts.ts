@@ -1,5 +1,4 @@
 import { crc32Between } from '@dle/common/internal';
-
 import { badRequest } from './field-reader.js';
 import { readUint32, writeUint32 } from './integers.js';
 import { TOKEN_HASH_BYTES } from './limits.js';

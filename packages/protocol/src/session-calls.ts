@@ -83,7 +83,7 @@ export function encodeCall(
 }
 
 /** Reads the call at `at`. `bytes` must have `CALL_BYTES` from there on. */
-export function callAt(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
+function callAt(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
   const session = new Uint8Array(bytes.buffer, bytes.byteOffset + at, SESSION_ID_BYTES);
   const slot = bytes[at + 12]! | (bytes[at + 13]! << 8);
   if (slot >= (isWriteSession(session) ? MAX_WRITE_SLOTS : MAX_SLOTS)) {

@@ -108,7 +108,6 @@ export class WriteLine {
     this.#waiting.shift();
     this.#wake();
     place.sequence = 0;
-
     if (era === undefined) return undefined;
     this.#era ||= era;
     this.#writer ??= (this.#random.nextUint32() >>> 11) * 2 ** 32 + this.#random.nextUint32();

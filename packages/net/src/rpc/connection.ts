@@ -74,7 +74,6 @@ export class Connection {
   readonly #faults: FaultLog;
   readonly #socket: Socket;
   #frames: FrameParser;
-
   readonly #outboxOptions: { maxBodyBytes: number; maxQueuedBytes: number };
   readonly #keepalive: Keepalive;
   #user: ConnectionUser;

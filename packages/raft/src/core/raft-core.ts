@@ -41,7 +41,8 @@ export interface RaftCoreComponents {
  * unflushed write, such as votes and acknowledgements, until a `flushed` event reports that write.
  */
 export class RaftCore {
-  readonly #state: CoreState;
+  /** The driver reads it after each step. @internal */
+  readonly state: CoreState;
   readonly #election: Election;
   readonly #follower: Follower;
   readonly #followerReads: FollowerReads;
@@ -62,10 +63,10 @@ export class RaftCore {
     now: number,
   ) {
     validateCoreOptions(options);
-    this.#state = new CoreState(components.random, options, recovered, now);
-    this.#election = new Election(this.#state, recovered);
-    this.#follower = new Follower(this.#state);
-    this.#followerReads = new FollowerReads(this.#state);
+    this.state = new CoreState(components.random, options, recovered, now);
+    this.#election = new Election(this.state, recovered);
+    this.#follower = new Follower(this.state);
+    this.#followerReads = new FollowerReads(this.state);
   }
 
   /**
@@ -77,30 +78,30 @@ export class RaftCore {
   }
 
   get id(): NodeId {
-    return this.#state.id;
+    return this.state.id;
   }
 
   get role(): Role {
-    return this.#state.role;
+    return this.state.role;
   }
 
   get term(): number {
-    return this.#state.term;
+    return this.state.term;
   }
 
   /** The candidate that this node has voted for in this term, or 0. */
   get vote(): NodeId {
-    return this.#state.vote;
+    return this.state.vote;
   }
 
   /** 0 if the leader is unknown. */
   get leader(): NodeId {
-    return this.#state.leader;
+    return this.state.leader;
   }
 
   /** The commit index. Entries up to it may not be flushed on this node yet. */
   get commit(): number {
-    return this.#state.commit;
+    return this.state.commit;
   }
 
   /** The node to which leadership is being transferred, or 0. */
@@ -114,22 +115,22 @@ export class RaftCore {
   }
 
   get lastIndex(): number {
-    return this.#state.log.lastIndex;
+    return this.state.log.lastIndex;
   }
 
   /** The last index that was purged, or 0. */
   get baseIndex(): number {
-    return this.#state.log.baseIndex;
+    return this.state.log.baseIndex;
   }
 
   /** The size of all entries in the log. */
   get logBytes(): number {
-    return this.#state.log.sizes.bytes;
+    return this.state.log.sizes.bytes;
   }
 
   /** Returns the size of the entries from `firstIndex` to `lastIndex`, which are in the log. */
   bytesBetween(firstIndex: number, lastIndex: number): number {
-    return this.#state.log.bytesBetween(firstIndex, lastIndex);
+    return this.state.log.bytesBetween(firstIndex, lastIndex);
   }
 
   /**
@@ -137,7 +138,7 @@ export class RaftCore {
    * of entries, and more for members that respond and still lack them, up to `maxLogBytes`.
    */
   get purgeableIndex(): number {
-    return this.purgeableBeyond(this.#state.options.logRetentionBytes);
+    return this.purgeableBeyond(this.state.options.logRetentionBytes);
   }
 
   /**
@@ -145,7 +146,7 @@ export class RaftCore {
    * `extraBytes` added to `maxLogBytes` for the receivers of snapshots.
    */
   purgeableBeyond(retainedBytes: number, extraBytes = 0): number {
-    const [state, leader] = [this.#state, this.#leader];
+    const [state, leader] = [this.state, this.#leader];
     // Without space on a majority, the entries for a member that is behind would stop all writes.
     if (leader === undefined || (this.isFull && this.isClusterFull))
       return state.purgeableIndex(retainedBytes, this.lastIndex, 0);
@@ -157,7 +158,7 @@ export class RaftCore {
 
   /** Returns the base of a log that starts after `index`, which is committed. */
   baseAt(index: number): LogBase {
-    return this.#state.log.baseAt(index);
+    return this.state.log.baseAt(index);
   }
 
   /**
@@ -168,7 +169,7 @@ export class RaftCore {
    * cannot change after that.
    */
   needsSnapshot({ index, term }: { readonly index: number; readonly term: number }): boolean {
-    return index > this.commit && !this.#state.log.hasEntry(index, term);
+    return index > this.commit && !this.state.log.hasEntry(index, term);
   }
 
   /**
@@ -182,17 +183,17 @@ export class RaftCore {
 
   /** The atomic entry groups in the log. See `Proposal.isGroup`. */
   get groups(): Pick<EntryGroups, 'endAtOrAfter' | 'endAtOrBefore' | 'between'> {
-    return this.#state.log.groups;
+    return this.state.log.groups;
   }
 
   /** The log is flushed up to this index. */
   get durableIndex(): number {
-    return this.#state.writes.durableIndex;
+    return this.state.writes.durableIndex;
   }
 
   /** Whether the disk is full, according to the last `diskSpace` event. */
   get isFull(): boolean {
-    return this.#state.isFull;
+    return this.state.isFull;
   }
 
   /**
@@ -206,18 +207,18 @@ export class RaftCore {
 
   /** Whether the log may lack entries that this node has acknowledged; see `RecoveredState`. */
   get lostData(): boolean {
-    return this.#state.lostData;
+    return this.state.lostData;
   }
 
   /** The configuration in force: the last one in the log, committed or not. */
   get configuration(): IndexedConfiguration | undefined {
-    return this.#state.log.configuration;
+    return this.state.log.configuration;
   }
 
   /** Returns a new snapshot of the state, for operators. */
   status(): CoreStatus {
     const pendingReads = this.#leader?.pendingReads ?? this.#followerReads.pending;
-    return this.#state.status(this.transferTarget, pendingReads, this.#leader?.peerStatus() ?? []);
+    return this.state.status(this.transferTarget, pendingReads, this.#leader?.peerStatus() ?? []);
   }
 
   /**
@@ -229,7 +230,7 @@ export class RaftCore {
    */
   step(event: Event): readonly CoreEffect[] {
     // Keeps time monotonic if the driver read the clock before it stepped another event.
-    this.#state.now = Math.max(this.#state.now, event.now);
+    this.state.now = Math.max(this.state.now, event.now);
     switch (event.type) {
       case 'tick':
         (this.#leader ?? this.#election).tick();
@@ -283,11 +284,11 @@ export class RaftCore {
     if (this.#leader?.mustStepDown) {
       // Reports the commit index first, so that the driver completes committed proposals before it
       // learns that this node no longer leads.
-      this.#state.reportCommit();
-      this.#follow(this.#state.term, 0);
+      this.state.reportCommit();
+      this.#follow(this.state.term, 0);
     }
     this.#followerReads.checkLeader();
-    return this.#state.takeEffects();
+    return this.state.takeEffects();
   }
 
   /**
@@ -295,7 +296,7 @@ export class RaftCore {
    */
   #excuse(blockedMs: number, heldUpMs: number): void {
     (this.#leader ?? this.#election).excuse(blockedMs);
-    this.#state.writes.excuse(blockedMs, this.#state.now);
+    this.state.writes.excuse(blockedMs, this.state.now);
     this.#followerReads.excuse(heldUpMs);
   }
 
@@ -305,44 +306,44 @@ export class RaftCore {
    */
   #onDiskSpace(isFull: boolean): void {
     if (isFull === this.isFull) return;
-    this.#state.isFull = isFull;
-    const { leader } = this.#state;
-    if (leader !== 0 && leader !== this.#state.id) this.#follower.sendHeartbeatResponse(leader, 0);
+    this.state.isFull = isFull;
+    const { leader } = this.state;
+    if (leader !== 0 && leader !== this.state.id) this.#follower.sendHeartbeatResponse(leader, 0);
   }
 
   #read(id: number, level: ReadLevel): void {
     if (this.#leader !== undefined) this.#leader.read(id, level);
     else if (level === 'follower') this.#followerReads.add(id, false);
-    else if (level === 'followerLease') this.#followerReads.add(id, this.#state.options.leaseReads);
-    else this.#state.emit({ type: 'readRefused', ids: [id], reason: 'notLeader' });
+    else if (level === 'followerLease') this.#followerReads.add(id, this.state.options.leaseReads);
+    else this.state.emit({ type: 'readRefused', ids: [id], reason: 'notLeader' });
   }
 
   #propose(sizes: readonly number[], isGroup: boolean): void {
     const reason = this.#leader === undefined ? 'notLeader' : this.#leader.propose(sizes, isGroup);
-    if (reason !== undefined) this.#state.emit({ type: 'proposalRefused', reason });
+    if (reason !== undefined) this.state.emit({ type: 'proposalRefused', reason });
   }
 
   #transfer(target: NodeId, drains: boolean): void {
     const refusal = this.#leader === undefined ? NOT_LEADER : this.#leader.transfer(target, drains);
-    if (refusal !== undefined) this.#state.emit({ type: 'transferRefused', ...refusal });
+    if (refusal !== undefined) this.state.emit({ type: 'transferRefused', ...refusal });
   }
 
   #changeMembers(change: MembershipChange): void {
     const refusal = this.#leader === undefined ? NOT_LEADER : this.#leader.changeMembers(change);
-    if (refusal !== undefined) this.#state.emit({ type: 'changeRefused', ...refusal });
+    if (refusal !== undefined) this.state.emit({ type: 'changeRefused', ...refusal });
   }
 
   #purge(index: number): void {
     if (index <= this.baseIndex) return;
     assert(index <= this.purgeableBeyond(0), `entry ${index} is still needed`);
-    this.#state.emit({ type: 'purge', base: this.#state.log.purge(index) });
+    this.state.emit({ type: 'purge', base: this.state.log.purge(index) });
   }
 
   #onFlushed(write: number): void {
-    this.#state.writes.flushed(write);
-    for (const message of this.#state.heldMessages.release(write)) {
-      if (message.type === 'voteRequest' && this.#state.role !== 'candidate') continue;
-      if (message.to !== this.#state.id) this.#state.send(message);
+    this.state.writes.flushed(write);
+    for (const message of this.state.heldMessages.release(write)) {
+      if (message.type === 'voteRequest' && this.state.role !== 'candidate') continue;
+      if (message.to !== this.state.id) this.state.send(message);
       // A candidate's vote for itself is a held message like all other votes.
       else if (message.type === 'voteResponse') this.#onVoteResponse(message);
     }
@@ -350,15 +351,15 @@ export class RaftCore {
   }
 
   #onMessage(message: Message, entries: EntryBatch | undefined): void {
-    if (message.to !== this.#state.id || message.from === this.#state.id) return;
+    if (message.to !== this.state.id || message.from === this.state.id) return;
     if (!isValidMessage(message, entries)) return;
     if (message.type === 'voteRequest' && this.#election.ignores(message)) return;
-    if (message.term > this.#state.term && isInTermOfMessage(message)) {
+    if (message.term > this.state.term && isInTermOfMessage(message)) {
       this.#follow(message.term, isFromLeader(message) ? message.from : 0);
     }
     if (message.type === 'preVoteRequest') this.#election.onPreVoteRequest(message);
     else if (message.type === 'preVoteResponse') this.#election.onPreVoteResponse(message);
-    else if (message.term < this.#state.term) this.#answerOldTerm(message);
+    else if (message.term < this.state.term) this.#answerOldTerm(message);
     else this.#dispatch(message, entries);
   }
 
@@ -412,24 +413,24 @@ export class RaftCore {
 
   /** Follows the leader of the current term. Returns false if that is another node. */
   #heardFromLeader(sender: NodeId): boolean {
-    const { leader } = this.#state;
+    const { leader } = this.state;
     if (leader !== 0 && leader !== sender) return false;
-    this.#follow(this.#state.term, sender);
+    this.#follow(this.state.term, sender);
     this.#election.heardFromLeader();
     return true;
   }
 
   #onVoteResponse(message: VoteResponse): void {
     if (!this.#election.onVoteResponse(message)) return;
-    this.#state.become('leader', this.#state.term, this.#state.id);
-    this.#leader = new Leader(this.#state);
+    this.state.become('leader', this.state.term, this.state.id);
+    this.#leader = new Leader(this.state);
   }
 
   #follow(term: number, leader: NodeId): void {
     const wasLeading = this.#leader !== undefined;
     this.#leader?.end();
     this.#leader = undefined;
-    this.#state.become('follower', term, leader);
+    this.state.become('follower', term, leader);
     if (wasLeading) this.#election.resetTimeout();
   }
 }

@@ -28,10 +28,7 @@ export class BatchSubmitter<P extends Proposal> {
 
   constructor(components: BatchSubmitterComponents<P>) {
     this.#components = components;
-    const { reads, proposals } = components.calls;
-    this.#turnEnd = new TurnTask(components.clock, () => {
-      if (reads.size > 0 || proposals.queued > 0) this.submit();
-    });
+    this.#turnEnd = new TurnTask(components.clock, () => this.submit());
   }
 
   /** Submits all queued calls at the end of the event-loop turn. */
@@ -42,6 +39,7 @@ export class BatchSubmitter<P extends Proposal> {
   /** Submits all queued calls now. */
   submit(): void {
     if (this.#components.runner.isStopped) return;
+    this.#turnEnd.isScheduled = false;
     this.#submitReads();
     this.#submitProposals();
     // The followers can then write at the same time as this node.

@@ -31,6 +31,7 @@ export class LogPurger {
 
   /** Returns the index up to which to purge the log now, or undefined if it is not worth a purge. */
   due(space: LogSpace<Proposal>): number | undefined {
+    if (space.refusal === undefined) return this.#beyondRetention(false);
     const index = this.#beyondRetention(space.isDiskFull);
     if (index !== undefined || !space.isExhausted) return index;
     // Compaction cannot free what deletes have written or made obsolete while the log keeps it.
@@ -50,8 +51,8 @@ export class LogPurger {
     const step = isDiskFull
       ? retained * MIN_PURGED_PART
       : Math.min(this.#retainedBytes * MIN_PURGED_PART, retained * SHORT_LOG_PART);
-    const { logBytes, baseIndex } = this.#core;
-    if (logBytes <= retained + step) return undefined;
+    const { sizes, baseIndex } = this.#core.state.log;
+    if (sizes.bytes <= retained + step) return undefined;
     const { appliedIndex, savedIndex = appliedIndex } = this.#stateMachine;
     const extra = isDiskFull ? 0 : this.#stateMachine.catchUpLogBytes;
     const beyond = this.#core.purgeableBeyond(retained, extra);

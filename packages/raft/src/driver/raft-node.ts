@@ -174,7 +174,7 @@ export class RaftNode<P extends Proposal> {
 
   /** Whether this node leads. A node that has stopped or failed does not. */
   get isLeader(): boolean {
-    return this.#stopped === undefined && this.#core.role === 'leader';
+    return this.#stopped === undefined && this.#core.state.role === 'leader';
   }
 
   /** Whether this node leads, and knows without a message that no other node has been elected. */
@@ -413,11 +413,11 @@ export class RaftNode<P extends Proposal> {
   }
 
   #isCurrent({ term, previousIndex }: AppendRequest): boolean {
-    return this.#leadsIn(term) && previousIndex >= this.#core.baseIndex;
+    return this.#leadsIn(term) && previousIndex >= this.#core.state.log.baseIndex;
   }
 
   #leadsIn(term: number): boolean {
-    return this.isLeader && term === this.#core.term;
+    return this.isLeader && term === this.#core.state.term;
   }
 
   /**
@@ -436,14 +436,15 @@ export class RaftNode<P extends Proposal> {
   }
 
   #stepped(event: Event): void {
-    if (this.#isLeading) this.#ledCommit = this.#core.commit;
-    const configuration = this.#core.configuration?.configuration;
+    const { commit, log, isFull } = this.#core.state;
+    if (this.#isLeading) this.#ledCommit = commit;
+    const configuration = log.configuration?.configuration;
     if (configuration !== this.#configuration && configuration !== undefined) {
       this.#configuration = configuration;
       this.#configurationListener(configuration);
     }
     this.#calls.change.stepped(this.#core);
-    if (this.#space.refusal !== undefined || this.#core.isFull) this.#fullLog.retry();
+    if (this.#space.refusal !== undefined || isFull) this.#fullLog.retry();
     // The log grows only by flushes, and ticks notice the other reasons soon enough.
     const mayBeDue =
       event.type === 'flushed' || event.type === 'tick' || this.#space.refusal !== undefined;

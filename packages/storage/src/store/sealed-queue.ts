@@ -27,7 +27,7 @@ export class SealedQueue {
       this.#waiting.push(segment);
       this.check();
     });
-    log.onFlushed(() => this.check());
+    log.onFlushed(this.check);
     this.check();
   }
 
@@ -37,7 +37,7 @@ export class SealedQueue {
   }
 
   /** Creates the hint files that have become possible. */
-  check(): void {
+  readonly check = (): void => {
     const { log, hintFiles } = this.#components;
     if (this.#waiting.length === 0 || log.failure !== undefined) return;
     const { dead } = log.entries;
@@ -45,7 +45,7 @@ export class SealedQueue {
       const segment = this.#waiting.shift()!;
       hintFiles.build({ ...segment, dead: dead.of(segment.id) });
     }
-  }
+  };
 
   #isSettled(segment: number): boolean {
     const { log, applied } = this.#components;

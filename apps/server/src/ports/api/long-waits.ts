@@ -11,9 +11,7 @@ import {
   type WaitCausesComponents,
 } from './wait-causes.js';
 
-/** The slow log lists a call that takes longer, in milliseconds. Two samples show its cause. */
-const SLOW_WAIT_MS = 200;
-/** A call that takes longer also gets a warning in the log. */
+/** A call that takes longer gets a warning in the log, beside its line in the slow log. */
 export const LONG_WAIT_MS = 1_000;
 /** The log gets at most one line for each cause in this time. */
 const LOG_EVERY_MS = 10_000;
@@ -33,26 +31,14 @@ export interface WaitedCall {
 }
 
 /** Reports the calls that have waited too long, in the log and in the slow log. */
-export class LongWaits {
+export class LongWaits extends WaitCauses {
   readonly #components: LongWaitsComponents;
-  readonly #causes: WaitCauses;
   /** The last line for each cause, and the number of calls since then. */
   readonly #logged = new Map<WaitCause, { readonly at: number; unlogged: number }>();
 
   constructor(components: LongWaitsComponents) {
+    super(components);
     this.#components = components;
-    this.#causes = new WaitCauses(components);
-  }
-
-  /** To be called when a call begins to wait, unless it does so on purpose. `end` must follow. */
-  begin(beganAt: number): void {
-    this.#causes.begin(beganAt);
-  }
-
-  /** Returns whether the call has waited too long, so that the caller must `report` it. */
-  end(ms: number): boolean {
-    this.#causes.end();
-    return ms > SLOW_WAIT_MS;
   }
 
   /** `cause`: by default, what the samples of the last `ms` show. */
@@ -60,7 +46,7 @@ export class LongWaits {
     const { clock, slowLog } = this.#components;
     const { kind, caller, name, key } = call;
     const now = quickNow(clock);
-    const waitedFor = cause ?? this.#causes.of(kind, now - ms, now);
+    const waitedFor = cause ?? this.causeOf(kind, now - ms, now);
     if (slowLog.isSlow(ms))
       slowLog.add(ms, key ? [name, key] : [name], sourceOf(caller), waitedFor);
     if (ms <= LONG_WAIT_MS) return;

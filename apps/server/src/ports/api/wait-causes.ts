@@ -96,19 +96,21 @@ export class WaitCauses {
     this.#components = components;
   }
 
-  /** To be called when a call begins to wait. `end` must follow. */
+  /** To be called when a call begins to wait, unless it does so on purpose. `end` must follow. */
   begin(now: number): void {
     this.#open++;
     this.#lastBeganAt = now;
     if (this.#dueAt === undefined) this.#sampleLater(now);
   }
 
-  end(): void {
+  /** Returns whether the call was slow: it has waited for two samples, which show its cause. */
+  end(ms: number): boolean {
     this.#open--;
+    return ms > 2 * SAMPLE_MS;
   }
 
   /** Returns the main cause for a call that began at `beganAt`, and ends now. */
-  of(kind: CallKind, beganAt: number, now: number): WaitCause {
+  protected causeOf(kind: CallKind, beganAt: number, now: number): WaitCause {
     const usual = kind === 'scan' || kind === 'page' ? 'scan' : 'turn';
     // The timer may not have run yet since the event loop was blocked.
     const blockedMs = now - Math.max(this.#dueAt ?? now, beganAt);

@@ -209,16 +209,14 @@ export class Caller {
   }
 
   /**
-   * Whether the sender still waits for the outcome. It is false once the lease of a forwarded
-   * request has ended, because the follower may then have reported a failure.
+   * Checks the lease and the order mark when a write begins. Once the lease of a forwarded request
+   * has ended, the follower may have reported a failure.
+   * @throws DleError `DLE_UNAVAILABLE`
    */
-  get isWaiting(): boolean {
-    return this.#hasLease?.() !== false;
-  }
-
-  /** Checks the lease and the order mark when a write begins. @throws DleError `DLE_UNAVAILABLE` */
   requireWaiting(): void {
-    if (!this.isWaiting) throw unavailable('the write has reached the leader too late; try again');
+    if (this.#hasLease?.() === false) {
+      throw unavailable('the write has reached the leader too late; try again');
+    }
     this.orderGuard?.begin();
   }
 

@@ -273,7 +273,8 @@ export class Batch implements LogProposal {
   readonly #accepted: (() => void)[] = [];
   readonly #next: Write[] = [];
   bytes = 0;
-  #replyBytes = 0;
+  /** The size of the replies of `writes`. */
+  replyBytes = 0;
   givesBack = true;
   #isSettled = false;
 
@@ -283,11 +284,6 @@ export class Batch implements LogProposal {
     this.isDiskFull = isDiskFull;
     this.firstIndex = firstIndex;
     this.index = firstIndex;
-  }
-
-  /** The size of the entries and of the replies of `writes`. */
-  get heldBytes(): number {
-    return this.bytes + this.#replyBytes;
   }
 
   get isEmpty(): boolean {
@@ -317,26 +313,19 @@ export class Batch implements LogProposal {
 
   /** Adds an entry for each put. None of the keys may have a lifetime. */
   addPuts(puts: Puts, slot?: PutsSlot): void {
-    const first = this.sizes.length;
     this.state.addPuts(puts, this.index);
     this.#parts.push({ puts, slot });
     for (let place = 0; place < puts.count; place++) {
-      const size = recordBytes(0, puts.lengthAt(place));
+      // The first entry marks the slot as begun, and the last one as done.
+      const mark = place === puts.count - 1 ? slot?.done : place === 0 ? slot?.begun : undefined;
+      let size = recordBytes(0, puts.lengthAt(place));
+      if (mark !== undefined) size += recordBytes(slot!.key.length, mark.length);
       this.sizes.push(size);
       this.bytes += size;
     }
     this.index += puts.count;
     this.givesBack = false;
-    if (slot === undefined) return;
-    const { key, begun, done } = slot;
-    if (begun !== undefined) this.#grow(first, recordBytes(key.length, begun.length));
-    this.#grow(this.sizes.length - 1, recordBytes(key.length, done.length));
-    this.state.addPending(key, done, this.index - 1);
-  }
-
-  #grow(entry: number, bytes: number): void {
-    this.sizes[entry]! += bytes;
-    this.bytes += bytes;
+    if (slot !== undefined) this.state.addPending(slot.key, slot.done, this.index - 1);
   }
 
   /** Evaluates `write` next, before all writes in the queue. */
@@ -353,7 +342,7 @@ export class Batch implements LogProposal {
     if (this.group !== undefined) this.group.write = write;
     else {
       this.writes.push(write);
-      this.#replyBytes += write.replyBytes ?? 0;
+      this.replyBytes += write.replyBytes ?? 0;
       this.#changing.push(this.index > index);
     }
   }

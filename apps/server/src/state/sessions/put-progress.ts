@@ -1,6 +1,6 @@
 import { DleError } from '@dle/common';
 import type { PutResult, SessionCall } from '@dle/protocol';
-import { encodePutIndexes, readPutIndexes } from '@dle/protocol/internal';
+import { readPutIndexes } from '@dle/protocol/internal';
 import type { LatestState } from '../records/latest-state.js';
 import type { PutsSlot } from '../records/put-entries.js';
 import { recordOf, type Slot } from './slots.js';
@@ -46,21 +46,17 @@ export function resultAfter({ written, result }: PutProgress, index: number): Pu
   return { index: result.index, resumed: [...(result.resumed ?? []), { place: written, index }] };
 }
 
-/** Returns the records of the slot for an attempt that writes `count` puts. */
+/** Returns the records of the slot for an attempt that writes `count` puts at `indexes`. */
 export function slotRecords(
   { key }: Slot,
   call: SessionCall,
-  result: PutResult,
+  indexes: Uint8Array,
   count: number,
 ): PutsSlot {
-  const indexes = encodePutIndexes(result);
-  const begun = count > 1 ? recordOf(call, marked(BEGUN, indexes)) : undefined;
-  return { key, begun, done: recordOf(call, marked(DONE, indexes)) };
-}
-
-function marked(mark: number, indexes: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(1 + indexes.length);
-  bytes[0] = mark;
-  bytes.set(indexes, 1);
-  return bytes;
+  const outcome = new Uint8Array(1 + indexes.length);
+  outcome.set(indexes, 1);
+  outcome[0] = BEGUN;
+  const begun = count > 1 ? recordOf(call, outcome) : undefined;
+  outcome[0] = DONE;
+  return { key, begun, done: recordOf(call, outcome) };
 }

@@ -110,15 +110,15 @@ export class PutsWrite extends PlainWrite<PutRequest> {
     const { requestKeysOf } = this.parts;
     const drafts = endsLifetime(state, puts) ? draftsOf(puts, batch, requestKeysOf) : undefined;
     if (drafts && state.looksAhead) state.requireOldRecords(drafts.flatMap(({ open }) => open));
-    const result = resultAfter(progress, batch.index);
-    const records = slot && slotRecords(slot, call!, result, puts.count);
+    const answer = putResult(resultAfter(progress, batch.index));
+    const records = slot && slotRecords(slot, call!, answer.raw[0]!, puts.count);
     if (drafts === undefined) batch.addPuts(puts, records);
     else {
       if (records?.begun !== undefined) drafts[0]!.putBeside(records.key, records.begun);
       if (records !== undefined) drafts.at(-1)!.putBeside(records.key, records.done);
       for (const draft of drafts) batch.add(draft);
     }
-    return putResult(result);
+    return answer;
   }
 
   protected expect(keys: RequestKeys): void {

@@ -94,6 +94,7 @@ export class WriteOrders {
 }
 
 class OrderMarkGuard implements OrderGuard {
+  readonly writer: number;
   readonly #orders: WriteOrders;
   readonly #mark: OrderMark;
   #series: AttemptSeries | undefined;
@@ -101,14 +102,11 @@ class OrderMarkGuard implements OrderGuard {
   constructor(orders: WriteOrders, mark: OrderMark) {
     this.#orders = orders;
     this.#mark = mark;
+    this.writer = mark.writer;
   }
 
   get keepsOutcomes(): boolean {
     return this.#mark.keepsOutcomes;
-  }
-
-  get writer(): number {
-    return this.#mark.writer;
   }
 
   begin(): void {

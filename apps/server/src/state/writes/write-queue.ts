@@ -82,7 +82,7 @@ export class WriteQueue {
   /** Since when the queue has made no progress. `run` sets it if it leaves writes behind. */
   #stalledSince: number | undefined;
   #readOnly: ReadOnlyWrites[] = [];
-  /** The number of writes that wait for the outcome of their batch, and its `heldBytes`. */
+  /** The number and the size of the writes that wait for the outcome of their batch. */
   #unsettled = 0;
   #unsettledBytes = 0;
   /** The backlog of compaction after which the queue is already scheduled. */
@@ -221,9 +221,9 @@ export class WriteQueue {
     return this.#unsettled + this.#cold.count >= UNSETTLED_BATCHES * thresholds.batchEntries;
   }
 
-  #count({ writes, heldBytes }: Batch, sign: 1 | -1): void {
+  #count({ writes, bytes, replyBytes }: Batch, sign: 1 | -1): void {
     this.#unsettled += sign * writes.length;
-    this.#unsettledBytes += sign * heldBytes;
+    this.#unsettledBytes += sign * (bytes + replyBytes);
   }
 
   /** Notes that the writes of a batch get their outcome, which makes room for further ones. */
@@ -294,7 +294,8 @@ export class WriteQueue {
         batch.bytes >= thresholds.batchBytes || batch.sizes.length >= thresholds.batchEntries;
       const isLast = front.length === 0 && taken === this.#queue.length;
       if (isLast || isAlone || isFull || batch.group !== undefined) break;
-      if (this.#unsettledBytes + batch.heldBytes >= thresholds.unansweredBytes) break;
+      const heldBytes = this.#unsettledBytes + batch.bytes + batch.replyBytes;
+      if (heldBytes >= thresholds.unansweredBytes) break;
       if (this.#awaitsOutcomes || this.#isTurnOver()) break;
     }
     this.#queue.splice(0, taken);
