@@ -30,7 +30,6 @@ export class Keepalive {
   readonly #dead: (silentMs: number) => void;
   readonly #intervalMs: number;
   #cancel: (() => void) | undefined;
-
   #silentIntervals = 0;
 
   constructor(components: KeepaliveComponents, options: { readonly intervalMs: number }) {
