@@ -56,7 +56,7 @@ export function guardedCheck(guards: readonly string[]): typeof checkOptions {
     if (options === undefined || options === null) return;
     for (const name in names) {
       // `in` also finds options that are getters of a class.
-      if (!(name in options) || options[name] !== undefined || !guarded.has(name)) continue;
+      if (!guarded.has(name) || !(name in options) || options[name] !== undefined) continue;
       const message = `${call}: ${name} is undefined: set it, or leave it out if you do not need it`;
       throw new DleError('DLE_INVALID_ARGUMENT', message);
     }
