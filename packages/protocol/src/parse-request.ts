@@ -20,7 +20,7 @@ import { parsePuts } from './puts.js';
 import { type KeyBounds, type RangeRequest, readBounds } from './ranges.js';
 import { READ_LEVELS } from './reads.js';
 import type { ClientRequest } from './requests.js';
-import { CALL_BYTES, readCall, writeCallAt } from './session-calls.js';
+import { CALL_BYTES, readCall, readWriteCall } from './session-calls.js';
 import type { DelRequest } from './writes.js';
 
 /** Maximum number of prefixes in a range. */
@@ -245,7 +245,7 @@ function parseDel(fields: FieldReader, raw: Uint8Array): DelRequest {
   const bytes = fields.optionalBytes('call');
   if (bytes !== undefined && bytes.length < CALL_BYTES)
     throw badRequest('the message is truncated');
-  const call = bytes && writeCallAt(bytes, 0, badRequest);
+  const call = bytes && readWriteCall(bytes, 0, badRequest);
   const [repeated, order] = [fields.optionalFlag('repeated'), readOrder(fields)];
   return { op: 'del', key: raw, checksum, call, repeated, order, ...readForwarding(fields) };
 }

@@ -15,8 +15,8 @@ import {
   CALL_BYTES,
   encodeCall,
   type Repeatable,
+  readWriteCall,
   type SessionCall,
-  writeCallAt,
 } from './session-calls.js';
 
 /*
@@ -212,7 +212,7 @@ export function parsePuts(raw: Uint8Array): ParsedPuts {
   const orderAt = callerAt + (hasCaller ? TOKEN_HASH_BYTES : 0);
   const head = orderAt + (hasOrder ? ORDER_MARK_BYTES : 0);
   if (raw.length < head) throw badRequest('a put is truncated');
-  const call = hasCall ? writeCallAt(raw, HEAD_BYTES, badRequest) : undefined;
+  const call = hasCall ? readWriteCall(raw, HEAD_BYTES, badRequest) : undefined;
   const caller = hasCaller ? raw.subarray(callerAt, orderAt) : undefined;
   const order = hasOrder ? readOrderMark(raw, orderAt) : undefined;
   const bytes = new Uint8Array(raw.buffer, raw.byteOffset + head, raw.length - head);

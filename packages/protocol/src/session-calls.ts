@@ -99,7 +99,7 @@ export function readCall(reader: ByteReader): SessionCall {
 }
 
 /** Reads the call of a plain put or delete, whose slots no limit counts. */
-export function writeCallAt(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
+export function readWriteCall(bytes: Uint8Array, at: number, invalid: InvalidMessage): SessionCall {
   const call = callAt(bytes, at, invalid);
   if (!isWriteSession(call.session)) throw invalid('the call needs a write session');
   return call;

@@ -23,7 +23,7 @@ export class Keepalive {
   /** To be set when data was received, and when a frame was queued. */
   hasReceived = true;
   hasSent = true;
-  /** Suspends the detection while this side is too busy to read, because silence then means nothing. */
+  /** Set while this side is too busy to read, because silence then means nothing. */
   isPaused = false;
   readonly #clock: Clock;
   readonly #ping: () => void;

@@ -53,7 +53,7 @@ export function parseMessage(control: Readonly<Record<string, unknown>>): Messag
   return control as unknown as Message;
 }
 
-/** Returns the first of the fields `names` that is no safe integer from 0. `missing` is the default. */
+/** Returns the first of `names` whose field is not a whole number. `missing` is its default. */
 function firstNotWhole(message: object, names: readonly string[], missing?: 0): string | undefined {
   for (let at = 0; at < names.length; at++) {
     const value = (message as Readonly<Record<string, number>>)[names[at]!] ?? missing;

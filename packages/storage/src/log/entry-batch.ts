@@ -112,7 +112,6 @@ export class EntryBatch {
     const first = batches[0];
     assert(first !== undefined, 'there are no batches to join');
     if (batches.length === 1) return first;
-
     const starts: number[] = [];
     let length = 0;
     let next = first.firstIndex;

@@ -40,7 +40,6 @@ export class IdleFrames {
     this.#clock = clock;
     this.#idleMs = idleFlushMs;
     this.#recorded = { sequence: closedWith, commit: entries.commit, clean: closedWith > 0 };
-
     writer.onFlushed.add((sequence) => {
       const { accepted, rolledAt } = writer;
       // An idle frame follows a segment that was just sealed, unless another frame is pending.

@@ -74,7 +74,6 @@ export class LogEntries extends EntryTable {
   /** Returns for each segment the part that holds entries from `from` to `to`. */
   spansOf(from: number, to: number): Span[] {
     this.#checkRange(from, to);
-
     const spans: Span[] = [];
     for (let index = from; index <= to; index++) {
       const segment = this.segmentAt(index);

@@ -92,10 +92,9 @@ export class RequestKeys extends StoredKeys {
   #scripts: StoredScripts | undefined;
   /** The new deadlines of plain values, by `textOf`. These keys are not in `#changes`. */
   #touched: Map<string, { readonly key: Uint8Array; readonly deadline: Deadline }> | undefined;
-
-  /** If `time` is a function, it is called once, when the request first needs the time. */
   #eventFlags: string | undefined;
 
+  /** If `time` is a function, it is called once, when the request first needs the time. */
   constructor(
     components: StoredKeysComponents,
     state: KeyState,
