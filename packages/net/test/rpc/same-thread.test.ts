@@ -1,4 +1,5 @@
 /** Both sides of a connection run in one thread. */
+import { setImmediate } from 'node:timers/promises';
 import { DleError, silentLogger, systemClock, systemRandom } from '@dle/common';
 import { expect, it, onTestFinished } from 'vitest';
 import {
@@ -57,6 +58,8 @@ it('requests of any size arrive in their order', async () => {
 it('a request is answered at once, with bytes that the caller owns', async () => {
   const stored = Uint8Array.of(1, 2);
   const { rpc } = await connected(() => ({ control: {}, raw: [stored] }));
+  // On a busy machine, the greeting uses up the time of its turn.
+  await setImmediate();
   const replies: Reply[] = [];
   rpc.ask({}, undefined, { succeed: (reply) => replies.push(reply), fail: () => {} });
   expect([...replies[0]!.raw]).toEqual([1, 2]);

@@ -129,10 +129,11 @@ export class LogTailer {
     };
     // The writer allocates space ahead, so the known size is mostly enough. Asking for the size
     // also reads the times of the file, which slows down the next flush of the writer.
-    const { offset } = await scan(from, id === log.lastSegment ? this.#countedBytes : 0);
+    const knownSize = id === log.lastSegment ? this.#countedBytes : 0;
+    const { offset } = await scan(from, knownSize);
     if (log.followedEnd.sequence >= lastSequence) return;
     const size = file.size();
-    await scan(offset, size);
+    if (size > knownSize) await scan(offset, size);
     if (id !== log.lastSegment) return;
     log.space.adjust(0, size - this.#countedBytes);
     this.#countedBytes = size;
