@@ -37,13 +37,17 @@ export function renamePatiently(from: string, to: string): Promise<void> {
   return patiently(IN_USE, () => rename(from, to));
 }
 
-/** Retries `call` for ten seconds, while it fails with one of these system errors. */
-export async function patiently<T>(codes: ReadonlySet<string>, call: () => Promise<T>): Promise<T> {
+/** Retries `call` for ten seconds, while it fails with one of these system errors and `isWanted`. */
+export async function patiently<T>(
+  codes: ReadonlySet<string>,
+  call: () => Promise<T>,
+  isWanted: () => boolean = () => true,
+): Promise<T> {
   for (let retries = 0; ; retries++) {
     try {
       return await call();
     } catch (thrown) {
-      if (!codes.has(systemCode(thrown)) || retries === MAX_RETRIES) throw thrown;
+      if (!codes.has(systemCode(thrown)) || retries === MAX_RETRIES || !isWanted()) throw thrown;
     }
     await realSleep(RETRY_MS);
   }

@@ -178,12 +178,23 @@ export class NodeVfs implements Vfs {
     }
   }
 
+  /**
+   * Opens `directory`, and waits while the process has no free file descriptors. Connections can
+   * use up all of them for a moment, which must not look like a failed flush. It waits only while
+   * the directory is locked, so that a store that closes does not keep other processes out.
+   */
+  #openPatiently(directory: string): Promise<fs.promises.FileHandle> {
+    const [path, held] = [this.#toChange(directory), this.heldDirectory(directory)];
+    const isWanted = (): boolean => held !== undefined && this.#held.has(held);
+    return patiently(OUT_OF_DESCRIPTORS, () => fs.promises.open(path, 'r'), isWanted);
+  }
+
   async syncDirectory(directory: string): Promise<void> {
     // Windows cannot open a directory. NTFS keeps file names in a journal.
     if (process.platform === 'win32') return;
     await attempt('flush', directory, async () => {
       try {
-        const handle = await this.#track(() => openPatiently(this.#toChange(directory)));
+        const handle = await this.#track(() => this.#openPatiently(directory));
         try {
           await handle.sync();
         } finally {
@@ -220,14 +231,6 @@ export class NodeVfs implements Vfs {
       throw thrown;
     }
   }
-}
-
-/**
- * Opens `directory`, and waits while the process has no free file descriptors. Connections can use
- * up all of them for a moment, which must not look like a failed flush.
- */
-function openPatiently(directory: string): Promise<fs.promises.FileHandle> {
-  return patiently(OUT_OF_DESCRIPTORS, () => fs.promises.open(directory, 'r'));
 }
 
 /**
